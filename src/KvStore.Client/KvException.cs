@@ -28,6 +28,9 @@ public abstract class KvException : Exception
 
     /// <summary>True if the write may have taken effect or may still take effect.</summary>
     public bool OutcomeUnknown => Outcome == KvOutcome.Unknown;
+
+    /// <summary>The error as a node has reported it, or null if the client has detected the failure.</summary>
+    internal Protocol.V1.Error? Reported { get; set; }
 }
 
 /// <summary>The outcome of a failed write.</summary>

@@ -24,5 +24,6 @@ internal static class FeatureChecks
             : new NodeError(NodeErrorCode.FailedPrecondition, feature.UpgradeMessage(map.ClusterVersion))
             {
                 Reason = NodeErrorReason.ClusterVersionTooLow, RetryAfter = retryAfter,
+                RequiredClusterVersion = feature.Version,
             };
 }

@@ -32,6 +32,12 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     public NonColocatedKeys? Keys { get; init; }
     /// <summary>For <see cref="NodeErrorReason.OutOfBounds"/>, the stored integer.</summary>
     public long? CurrentValue { get; init; }
+    /// <summary>For <see cref="NodeErrorReason.ClusterVersionTooLow"/>, the version that enables the feature.</summary>
+    public uint RequiredClusterVersion { get; init; }
+
+    /// <summary>For <see cref="NodeErrorReason.MemoryFull"/>, whether a retry would be refused too.</summary>
+    public bool NeedsSmallerRequest { get; init; }
+
     /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
     public IReadOnlyList<KeySpan>? LockedKeys { get; init; }
 

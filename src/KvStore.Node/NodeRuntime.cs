@@ -99,7 +99,7 @@ internal sealed class NodeRuntime
         Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, Memory, time, () => View, failure);
-        var uses = new MemoryUseEstimator(() => View, services.RecordStores, Watches, transport);
+        var uses = new MemoryUseEstimator(() => View, services.RecordStores, Watches, transport, Memory);
         MemoryMonitor = services.MemoryGauge is { } gauge
             ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
                 { LargestStateBytes = uses.LargestStateBytes }

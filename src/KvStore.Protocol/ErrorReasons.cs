@@ -43,6 +43,10 @@ internal static class ErrorReasons
         _ => error.Reason,
     };
 
+    /// <summary>Nodes of release 0.5.0 and earlier mark this refusal only by omitting the retry delay.</summary>
+    public static bool NeedsSmallerRequest(Error error) => error.HasNeedsSmallerRequest ? error.NeedsSmallerRequest
+        : error is { Code: ErrorCode.ResourceExhausted, Reason: ErrorReason.MemoryFull, RetryAfterMs: 0 };
+
     /// <summary>Returns why the node is not ready.</summary>
     public static ErrorReason Of(StatusResponse status) => status.NotReadyCause != ErrorReason.Unspecified
         ? status.NotReadyCause

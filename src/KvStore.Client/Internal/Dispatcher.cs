@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Client.Internal.Operations;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Sessions;
@@ -48,26 +49,28 @@ internal sealed class Dispatcher
     private readonly SessionOpener _opener;
     private readonly DeadlineTimer _pulse;
     private readonly long _leaderPollTicks;
+    private readonly WriteIdSource _writeIds;
     private readonly List<Operation> _swept = [];
     private long _nextLackOfSpaceLog = long.MinValue;
     private volatile bool _disposed;
 
+    /// <param name="shared">The dispatcher that owns the topology, or null if this one does.</param>
     public Dispatcher(ConnectionTable connections, TopologySource topology, KvClientOptions options, Backoff backoff,
-        ILogger log)
+        ILogger log, Dispatcher? shared = null, WriteIdSource writeIds = WriteIdSource.Sessions)
     {
-        _time = options.TimeProvider;
-        _backoff = backoff;
+        (_time, _backoff, _writeIds) = (options.TimeProvider, backoff, writeIds);
         Connections = connections;
         Topology = topology;
         Paths = new NodeRouteSelector(connections, topology);
-        Nearest = new NearestReplicas(connections, topology, _time);
-        Completions = new CompletionQueue(log);
+        Nearest = shared?.Nearest ?? new NearestReplicas(connections, topology, _time);
+        Completions = shared?.Completions ?? new CompletionQueue(log);
         Log = log;
         _leaderPollTicks = backoff.ToTicks(LeaderPollInterval);
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
         _opener = new SessionOpener(this, _sessions);
         _pulse = new DeadlineTimer(_time, Sweep);
+        if (shared is not null) return;
         topology.Refreshed = OnRefreshed;
         topology.LeaderChanged = _retries.MakeAllDue;
     }
@@ -126,6 +129,17 @@ internal sealed class Dispatcher
     /// cluster version is too low. A single map may simply be outdated.
     /// </summary>
     public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && Topology.HasAskedOthers;
+
+    /// <summary>Creates a dispatcher that shares this one's routing state, and sends every call to one node.</summary>
+    public Dispatcher ForRequest(CallInvoker node, KvClientOptions options, WriteIdSource writeIds)
+    {
+        Dispatcher? view = null;
+        var reachability = new Reachability(isEndpoint: true, _time);
+        reachability.MarkAnswered();
+        var connections = new ConnectionTable(
+            address => new(address, node, channel: null, reachability, _backoff, KvTransport.Unary, view!));
+        return view = new Dispatcher(connections, Topology, options, _backoff, Log, this, writeIds);
+    }
 
     /// <summary>Starts a new operation and takes ownership of it.</summary>
     public void Submit(Operation operation)
@@ -202,6 +216,9 @@ internal sealed class Dispatcher
         operation.Telemetry?.Failed(failure);
         switch (failure.Code)
         {
+            case var _ when operation.MayBeApplied && _writeIds == WriteIdSource.None:
+                Fail(operation, failure);
+                break;
             case ErrorCode.EpochNotMatch or ErrorCode.NotLeader when !failure.Denied:
                 Learn(operation, failure);
                 Retry(operation,
@@ -272,7 +289,8 @@ internal sealed class Dispatcher
             AwaitTtlSupport(operation);
             return;
         }
-        switch (_sessions.Assign(operation, route.Group.GroupId))
+        switch (_writeIds == WriteIdSource.Sessions
+            ? _sessions.Assign(operation, route.Group.GroupId) : SessionLookup.Assigned)
         {
             case SessionLookup.Assigned: Send(operation, route); break;
             case SessionLookup.CallerMustOpen: _opener.Open(route, operation.Keyspace, operation.Key); break;
@@ -362,7 +380,10 @@ internal sealed class Dispatcher
         operation.LastFailure ??= new Failure(ErrorCode.Unavailable, "the range's leader is not known");
         operation.Attempts++;
         _retries.AddUntilMap(operation);
-        _ = Topology.RefreshAsync();
+        var refresh = Topology.RefreshAsync();
+        // A shared topology notifies only its owner.
+        if (_writeIds != WriteIdSource.Sessions)
+            _ = refresh.ContinueWith(done => OnRefreshed(done.Result), TaskScheduler.Default);
     }
 
     private void Learn(Operation operation, Failure failure)

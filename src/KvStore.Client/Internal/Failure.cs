@@ -18,6 +18,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public KvBytes OtherKey { get; init; }
     public long? CurrentValue { get; init; }
     public Exception? Cause { get; init; }
+
+    /// <inheritdoc cref="KvException.Reported"/>
+    public Error? Reported { get; init; }
     /// <summary>For a timeout, the call's last failure that was not a timeout.</summary>
     public Failure? Earlier { get; init; }
     /// <summary>Whether the cause is a full disk or full memory. That condition lasts until data is deleted.</summary>
@@ -33,16 +36,20 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
     public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>
-    public bool IsTransient => !IsFinal && !ExceedsFreeMemory && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
+    public bool IsTransient => !IsFinal && !NeedsSmallerRequest && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
+    /// <summary>Whether a deletion needs more memory than the node has free, so the caller must split it.</summary>
+    private bool NeedsSmallerRequest => Reported is { } error && ErrorReasons.NeedsSmallerRequest(error);
+
     /// <summary>
-    /// Whether a deletion needs more memory than the node has free, so that the caller must split it into smaller
-    /// deletions. The node reports this case as a MemoryFull error without a retry delay. Every other MemoryFull error
-    /// has a retry delay.
+    /// For a version refusal, the version that enables the feature, or null if it is unknown. Nodes of release 0.5.0
+    /// and earlier do not report it, but add a retry delay for the features from key TTLs on that the client checks.
     /// </summary>
-    private bool ExceedsFreeMemory =>
-        Code == ErrorCode.ResourceExhausted && Reason == KvErrorReason.MemoryFull && RetryAfter == TimeSpan.Zero;
+    public uint? RequiredClusterVersion => !IsVersionRefusal ? null
+        : Reported is { RequiredClusterVersion: > 0 and var version } ? version
+        : RetryAfter > TimeSpan.Zero ? ClusterFeature.KeyTtl.Version : null;
+
     /// <summary>
     /// Whether the client's credentials, endpoints or request are wrong, so that every node would return the same
     /// error.
@@ -55,7 +62,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public static Failure From(Error error) =>
         new(error.Code == ErrorCode.TokenExpired ? ErrorCode.Unavailable : error.Code, error.Message)
     {
-        Reason = ToPublic(ErrorReasons.Of(error)),
+        Reported = error,
+            Reason = ToPublic(ErrorReasons.Of(error)),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
         Range = error is { Range.Keyspace.Length: 0, RangeKeyspace.Length: > 0 }

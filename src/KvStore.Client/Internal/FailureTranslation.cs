@@ -26,6 +26,13 @@ internal static class FailureTranslation
 
     public static KvException ToException(Failure failure, string message, KvOutcome outcome)
     {
+        var exception = Classify(failure, message, outcome);
+        exception.Reported = failure.Reported;
+        return exception;
+    }
+
+    private static KvException Classify(Failure failure, string message, KvOutcome outcome)
+    {
         var (cause, reason) = (failure.Cause, failure.Reason);
         if (failure.Denied) return new KvPermissionDeniedException(message, outcome, cause) { Reason = reason };
         if (failure.IsClusterReplaced) return new KvPreconditionFailedException(message, outcome, cause);
@@ -69,8 +76,11 @@ internal static class FailureTranslation
         message.Append("; last error: ").Append(last.Message);
         var code = phase == TimeoutPhase.Sent ? ErrorCode.DeadlineExceeded
             : last.IsTransient ? last.Code : ErrorCode.Unavailable;
-        return ToException(new Failure(code, last.Message) { Reason = last.Reason, Cause = last.Cause },
-            message.ToString(), outcome);
+        var failure = new Failure(code, last.Message)
+        {
+            Reason = last.Reason, Cause = last.Cause, Reported = code == last.Code ? last.Reported : null,
+        };
+        return ToException(failure, message.ToString(), outcome);
     }
 
     public static string Show(ReadOnlySpan<byte> key)

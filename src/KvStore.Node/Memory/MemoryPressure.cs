@@ -14,7 +14,7 @@ internal sealed class MemoryPressure(NodeId node)
     public const double CopyFillMax = 0.96;
 
     private volatile MemoryLevel _level;
-    private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes, _stateBytes;
+    private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes, _stateBytes, _streamBytes;
 
     public MemoryLevel Level { get => _level; set => _level = value; }
 
@@ -33,6 +33,12 @@ internal sealed class MemoryPressure(NodeId node)
     public long UnsentBytes => Volatile.Read(ref _unsentBytes);
 
     public void AddUnsentBytes(long bytes) => Interlocked.Add(ref _unsentBytes, bytes);
+
+    /// <summary>The memory of the open streams of the HTTP API.</summary>
+    public long StreamBytes => Volatile.Read(ref _streamBytes);
+
+    /// <returns>The new total.</returns>
+    public long AddStreamBytes(long bytes) => Interlocked.Add(ref _streamBytes, bytes);
 
     /// <summary>Null if the process is not measured.</summary>
     public IMemoryGauge? Gauge { get; init; }

@@ -88,8 +88,9 @@ internal sealed class DeletionAdmission
         // proposes each command separately on the retry.
         if (commands.Count > 1) _hasRefusedBatch = true;
         var isFinal = commands.Count == 1 && keys > finalAbove;
-        // If the error has no retry delay, the SDK does not repeat the request, but splits it if it can.
-        var retryAfter = commands.Count == 1 && keys > room ? default : Window / 4;
+        var mustSplit = commands.Count == 1 && keys > room;
+        // SDKs up to release 0.5.0 split a request, instead of repeating it, only if its error has no retry delay.
+        var retryAfter = mustSplit ? default : Window / 4;
         var remedy = keys <= room ? "try again later"
             : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes, or if "
                 + "the request returns them or has other writes among them)";
@@ -97,7 +98,7 @@ internal sealed class DeletionAdmission
             $"a node of group {replica.Group} has too little memory for this deletion now; {remedy}, or raise its "
             + "memory limit")
         {
-            Reason = NodeErrorReason.MemoryFull, RetryAfter = retryAfter,
+            Reason = NodeErrorReason.MemoryFull, RetryAfter = retryAfter, NeedsSmallerRequest = mustSplit,
         };
     }
 

@@ -11,7 +11,7 @@ namespace KvStore.Node.Runtime;
 /// Estimates how much memory a node uses for each purpose, from the counters of its components. Thread-safe.
 /// </summary>
 internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches,
-    ITransport transport)
+    ITransport transport, MemoryPressure memory)
 {
     private const long StoredLeaseBytes = 48;
 
@@ -33,7 +33,7 @@ internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactor
             new("records", stores.RecordBytes),
             new("cache", stores.Cache?.Bytes ?? 0),
             new("index", stores.Index?.UsedBytes ?? 0),
-            new("watches", watches.Bytes),
+            new("watches", watches.Bytes + memory.StreamBytes),
             new("sessions", machines.Sum(machine => machine.SessionBytes)),
             new("leases", machines.Sum(machine => machine.Leases.Bytes + machine.Locks.Bytes)),
             new("transactions", machines.Sum(machine => machine.Parts.Bytes)),

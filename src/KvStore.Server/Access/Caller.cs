@@ -20,9 +20,6 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// handler of that etcd call.
     /// </summary>
     public bool UsesEtcdApi { get; init; }
-    /// <summary>Whether the call is made for a request to this node's HTTP API, which identified the caller.</summary>
-    public bool UsesHttpApi { get; init; }
-
     /// <summary>The keyspace of an etcd call or of an etcd user. It is null for all other native calls.</summary>
     public string? Keyspace { get; init; }
 

@@ -6,6 +6,12 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal static class EtcdRules
 {
+    /// <summary>
+    /// Whether a service reaches data only through nested calls, or checks permissions in its handlers.
+    /// </summary>
+    public static bool IsAuthorizedByHandlers(string service) => service is "etcdserverpb.KV" or "etcdserverpb.Lease"
+        or "etcdserverpb.Cluster" or "etcdserverpb.Auth" or "v3lockpb.Lock" or "v3electionpb.Election";
+
     /// <summary>Returns <see cref="Scope.Denied"/> for a call that is not named here.</summary>
     public static MethodAccessRule Of(string service, string method) => (service, method) switch
     {

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Etcd;
 using KvStore.Server.Leases;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -158,8 +157,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         }
         catch (RpcException e)
         {
-            throw new NodeException(EtcdErrors.NativeOf(e) is { Code: not ErrorCode.NotLeader } native
-                ? Errors.FromProto(native)
+            throw new NodeException(Errors.Of(e) is { Code: not NodeErrorCode.NotLeader } native
+                ? native
                 : new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}"));
         }
     }

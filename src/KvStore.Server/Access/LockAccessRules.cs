@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Routes;
@@ -25,7 +24,7 @@ internal sealed class LockAccessRules(KvNode node, Router router, AccessGate gat
         && map.Ranges.Any(range => range.Group == group && range.Keyspace == KeyspaceId.System);
 
     /// <summary>Returns the node that must check renewals in this group, or null if this node can.</summary>
-    public GrpcChannel? CheckerOf(GroupId group, ServerCallContext context) => router.ChannelToReplica(group, context);
+    public CallInvoker? CheckerOf(GroupId group, ServerCallContext context) => router.ChannelToReplica(group, context);
 
     /// <summary>
     /// Refuses a lock claim on another user's lease if that user may not write the lock, because the lease could then

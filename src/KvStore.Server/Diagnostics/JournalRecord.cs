@@ -22,6 +22,9 @@ internal sealed record JournalRecord(JournalKind Kind, string Message)
 
     public ulong Position { get; init; }
 
+    /// <summary>True for the node's start, false for its stop on request, and otherwise null.</summary>
+    public bool? Running { get; init; }
+
     /// <summary>
     /// The wall-clock time at which the monotonic clock was zero, as of this record. It changes when the wall clock is
     /// set. It is null for the records of an earlier process.

@@ -9,19 +9,19 @@ namespace KvStore.Server.Diagnostics;
 /// </summary>
 internal sealed class NodeEvents(EventJournal journal) : IClusterEvents
 {
-    private const string StartText = "The node started", StopText = "The node stopped on request";
-
     /// <param name="age">The time since the node's startup began.</param>
     public void Started(TimeSpan age)
     {
-        var previous = journal.ReadEvents().LastOrDefault(each => each.Kind == JournalKind.Node
-            && (each.Message == StopText || each.Message.StartsWith(StartText, StringComparison.Ordinal)));
-        var crash = previous is null or { Message: StopText } ? "" : ", after it had crashed, failed or been killed";
+        var previous = journal.ReadEvents().LastOrDefault(each => each.Running is not null);
+        var crash = previous is { Running: true } ? ", after it had crashed, failed or been killed" : "";
         var release = typeof(NodeEvents).Assembly.GetName().Version!.ToString(3);
-        journal.Add(new JournalRecord(JournalKind.Node, $"{StartText} with release {release}{crash}"), age);
+        journal.Add(
+            new JournalRecord(JournalKind.Node, $"The node started with release {release}{crash}") { Running = true },
+            age);
     }
 
-    public void Stopped() => journal.Add(new JournalRecord(JournalKind.Node, StopText));
+    public void Stopped() =>
+        journal.Add(new JournalRecord(JournalKind.Node, "The node stopped on request") { Running = false });
 
     /// <summary>
     /// Records a stall. The event gets the time at which the stall began, so that it is listed before any elections

@@ -11,80 +11,88 @@ using KvStore.Server.Etcd.Leases;
 using KvStore.Server.Etcd.Locking;
 using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Etcd.Watches;
-using KvStore.Server.Grpc;
-using KvStore.Server.Memory;
 using KvStore.Server.Metrics;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Etcd;
 
-/// <summary>Creates the services of the etcd v3 API (docs/internals/etcd.md).</summary>
+/// <summary>Creates the stages and the services of the etcd v3 API (docs/internals/etcd.md).</summary>
 internal sealed class EtcdApi
 {
-    /// <param name="native">The native handlers with their authorization, all registered already.</param>
+    private readonly KvStoreServerOptions _options;
+    private readonly KvNode _node;
+    private readonly NodeAccess _access;
+    private readonly DiskSpace _disk;
+    private readonly CancellationToken _stopping;
+    private readonly CallMetrics _metrics = new();
+    private readonly EtcdKeyspaces _keyspaces;
+    private readonly EtcdRevisions _revisions;
+    private readonly EtcdHeaders _headers;
+    private readonly EtcdAlarms _alarms;
+    private readonly EtcdMembers _members;
+
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        InProcessServiceRegistry native, LowMemoryCallLimiter whenFull, DiskSpace disk, CallRecorder recorder,
-        ITimeSource time,
-        CancellationToken stopping)
+        DiskSpace disk, CancellationToken stopping)
     {
-        var ports = EtcdPortList.Parse(options.EtcdPorts)!;
-        var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
-        var revisions = new EtcdRevisions(node);
-        var headers = new EtcdHeaders(node, revisions, access.Gate);
-        var relay = new EtcdRelay(node, router, keyspaces, access.Gate, stopping);
-        var alarms = new EtcdAlarms(node, ranges, router, revisions, disk);
-        var status = new EtcdStatus(node, keyspaces, revisions, headers, relay, alarms);
-        // Lock and Election are built on the services that are registered here.
-        var inner = new InProcessServiceRegistry();
-        var watches = new KeyWatches(inner);
-        var queues = new LockWaiterQueues(inner, watches);
-        var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
-            new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
-            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate, access.EtcdAccounts),
-            new ManualAlarms(node, access.Gate, time));
-        var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
-        var passwords =
-            new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
-        var timeouts = options.ToNodeOptions();
-        var leader = new RequireLeaderCheck(node, keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
-        inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
-            new EtcdWatchService(node, keyspaces, revisions, headers, leader, access.ForWatches, stopping)))));
-        // A service needs no authorization of its own if it reaches data only through the native handlers, which check
-        // permissions.
-        ServerServiceDefinition[] services =
-        [
-            inner.Add(relay.Wrap(KV.BindService(
-                new EtcdKvService(native, keyspaces, headers, new LeasedPutAuthorizer(access.Leases),
-                options.ValueBytesMax)))),
-            inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
-            Watch.BindService(new WatchAuthentication(inner, access.Gate, keyspaces, headers)),
-            access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
-            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
-                new MemberRemoval(node, native, router))),
-            Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, access.EtcdAccounts, passwords)),
-            KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues, keyspaces, recorder)),
-            KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),
-        ];
-        var calls = new CallMetrics();
-        Services =
-        [
-            .. services.Select(whenFull.Wrap).Select(BudgetedResponses.Wrap).Select(service => EtcdCalls.Wrap(
-                StreamShutdownBinder.Wrap(InvalidCallFilter.Wrap(service), stopping), callers, leader, calls)),
-        ];
-        Authenticator = new EarlyAuthenticator(access.Gate, access.Callers, callers);
-        var methods = new GatewayMethods(Services, new GatewayAdmission(Authenticator, options.ValueBytesMax));
-        Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),
-            new EtcdMetrics(node, keyspaces, revisions, alarms, disk, calls));
+        (_options, _node, _access, _disk, _stopping) = (options, node, access, disk, stopping);
+        var (ports, timeouts) = (EtcdPortList.Parse(options.EtcdPorts)!, options.ToNodeOptions());
+        _keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
+        _revisions = new EtcdRevisions(node);
+        _headers = new EtcdHeaders(node, _revisions, access.Gate);
+        _alarms = new EtcdAlarms(node, ranges, router, _revisions, disk);
+        _members = new EtcdMembers(node, ranges, ports);
+        Calls = new EtcdCalls(_metrics);
+        Callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, _keyspaces);
+        RequireLeader =
+            new RequireLeaderCheck(node, _keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
+        WatchAuthentication = new WatchAuthentication(access.Gate, _keyspaces, _headers);
+        Relay = new EtcdRelay(node, router, _keyspaces, access.Gate, stopping);
     }
 
-    /// <summary>Authenticates the callers of both the native and the etcd services.</summary>
-    public EarlyAuthenticator Authenticator { get; }
+    public EtcdCalls Calls { get; }
 
-    /// <summary>The same services as JSON over HTTP.</summary>
-    public JsonGateway Gateway { get; }
+    public EtcdCallers Callers { get; }
 
-    /// <summary>The services, complete with authorization and etcd's errors.</summary>
-    public IReadOnlyList<ServerServiceDefinition> Services { get; }
+    public RequireLeaderCheck RequireLeader { get; }
+
+    public WatchAuthentication WatchAuthentication { get; }
+
+    public EtcdRelay Relay { get; }
+
+    /// <param name="native">The native methods, all added already.</param>
+    public ServerServiceDefinition CreateServices(RequestPipeline pipeline, NestedCalls native, Router router,
+        CallRecorder recorder, ITimeSource time)
+    {
+        var (table, gate) = (new ServiceTable(pipeline, ApiKind.Etcd), _access.Gate);
+        // Lock and Election are built on the other etcd services.
+        var watches = new KeyWatches(table.Nested);
+        var queues = new LockWaiterQueues(table.Nested, watches);
+        var passwords = new EtcdPasswords(gate, _access.Passwords, _access.EtcdTokens, native, _options.EtcdBcryptCost);
+        table.Add(
+            KV.BindService(new EtcdKvService(native, _keyspaces, _headers, new LeasedPutAuthorizer(_access.Leases),
+                _options.ValueBytesMax)),
+            Lease.BindService(new EtcdLeaseService(native, _keyspaces, _revisions, _headers)),
+            Watch.BindService(new EtcdWatchService(_node, _keyspaces, _revisions, _headers, RequireLeader,
+                _access.ForWatches, _stopping)),
+            Maintenance.BindService(new EtcdMaintenanceService(_keyspaces, _headers,
+                new EtcdStatus(_node, _keyspaces, _revisions, _headers, Relay, _alarms), _alarms,
+                new EtcdHashes(_keyspaces, _headers, native), new EtcdLeadership(_node),
+                new EtcdSnapshots(_node, _keyspaces, _headers, native, gate, _access.EtcdAccounts),
+                new ManualAlarms(_node, gate, time))),
+            Cluster.BindService(
+                new EtcdClusterService(_keyspaces, _headers, _members, new MemberRemoval(_node, native, router))),
+            Auth.BindService(new EtcdAuthService(_keyspaces, _headers, gate, _access.EtcdAccounts, passwords)),
+            KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues, _keyspaces, recorder)),
+            KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)));
+        return table.Build();
+    }
+
+    /// <summary>Serves the result of <see cref="CreateServices"/> as JSON over HTTP.</summary>
+    public JsonGateway CreateGateway(ServerServiceDefinition services, EarlyAuthenticator authenticator) => new(
+        new GatewayMethods(services, new GatewayAdmission(authenticator, _options.ValueBytesMax)),
+        new EtcdProbes(_node, _keyspaces, _alarms),
+        new EtcdMetrics(_node, _keyspaces, _revisions, _alarms, _disk, _metrics));
 }

@@ -1,39 +1,26 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Etcd.Metrics;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd;
 
-/// <summary>
-/// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the choice of
-/// keyspace and the relaying depend on the caller. It also translates errors and counts calls.
-/// </summary>
-internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, RequireLeaderCheck leader,
-    CallMetrics metrics) : PassThroughBinder(builder)
+/// <summary>Counts the requests of the etcd API, and translates their errors.</summary>
+internal sealed class EtcdCalls(CallMetrics metrics) : PipelineStage(StageScope.Request)
 {
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, EtcdCallers callers,
-        RequireLeaderCheck leader, CallMetrics metrics)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new EtcdCalls(builder, callers, leader, metrics));
-        return builder.Build();
-    }
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler)
-    {
-        var counts = metrics.Add(method);
-        Builder.AddMethod(counts.CountingBytes(method), async (TRequest request, ServerCallContext context) =>
+        if (method.Api != ApiKind.Etcd) return next;
+        var counts = metrics.Of(method);
+        return async call =>
         {
-            var (began, code) = (Begin(counts, context), StatusCode.OK);
+            var (began, code) = (Begin(counts, call.Context), StatusCode.OK);
             try
             {
-                await callers.IdentifyAsync(context).ConfigureAwait(false);
-                await leader.WaitAsync(context).ConfigureAwait(false);
-                return await handler!(request, context).ConfigureAwait(false);
+                return await next(call).ConfigureAwait(false);
             }
-            catch (Exception e) when (Translate(e, context, out code) is { } translated)
+            catch (Exception e) when (Translate(e, call.Context, out code) is { } translated)
             {
                 throw translated;
             }
@@ -41,45 +28,11 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
             {
                 counts.End(began, code);
             }
-        });
+        };
     }
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        ServerStreamingServerMethod<TRequest, TResponse>? handler)
-    {
-        var counts = metrics.Add(method);
-        Builder.AddMethod(counts.CountingBytes(method),
-            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                StreamAsync(context, counts, call => handler!(request, responses, call)));
-    }
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        DuplexStreamingServerMethod<TRequest, TResponse>? handler)
-    {
-        var counts = metrics.Add(method);
-        Builder.AddMethod(counts.CountingBytes(method),
-            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                ServerCallContext context) =>
-                StreamAsync(context, counts, call => handler!(requests, responses, call)));
-    }
-
-    private async Task StreamAsync(ServerCallContext context, MethodCounts counts, Func<ServerCallContext, Task> run)
-    {
-        var (began, code) = (Begin(counts, context), StatusCode.OK);
-        try
-        {
-            await callers.IdentifyAsync(context).ConfigureAwait(false);
-            await leader.RunAsync(context, run).ConfigureAwait(false);
-        }
-        catch (Exception e) when (Translate(e, context, out code) is { } translated)
-        {
-            throw translated;
-        }
-        finally
-        {
-            counts.End(began, code);
-        }
-    }
+    public override Method<TRequest, TResponse> Marshal<TRequest, TResponse>(ApiMethod method,
+        Method<TRequest, TResponse> wire) => method.Api == ApiKind.Etcd ? metrics.Of(method).CountingBytes(wire) : wire;
 
     private long Begin(MethodCounts counts, ServerCallContext context)
     {

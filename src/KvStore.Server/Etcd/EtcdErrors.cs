@@ -1,9 +1,6 @@
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Node;
-using KvStore.Protocol;
-using KvStore.Protocol.V1;
-using KvStore.Server.Grpc;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Etcd;
@@ -23,50 +20,40 @@ internal static class EtcdErrors
     public static RpcException Translate(RpcException error, ServerCallContext context)
     {
         if (error.Status.Detail.StartsWith(Prefix, StringComparison.Ordinal)) return error;
-        if (NativeOf(error) is { } native)
+        if (Errors.Of(error) is { } native)
             return new RpcException(
                 Find(native, context)?.Status ?? new Status(error.StatusCode, Prefix + native.Message), error.Trailers);
-        return error.StatusCode switch
-        {
-            StatusCode.DeadlineExceeded => EtcdError.DeadlineExceeded.ToException(),
-            StatusCode.Unavailable when error.Status.Detail == StreamShutdownBinder.Stopped.Detail =>
-                EtcdError.Stopped.ToException(),
-            _ => error,
-        };
+        return error.StatusCode == StatusCode.DeadlineExceeded ? EtcdError.DeadlineExceeded.ToException() : error;
     }
 
-    /// <summary>Returns the native error that an exception carries, or null.</summary>
-    public static Error? NativeOf(RpcException error) =>
-        error.Trailers.GetValueBytes(Errors.Trailer) is { } bytes ? Error.Parser.ParseFrom(bytes) : null;
-
-    private static EtcdError? Find(Error error, ServerCallContext context) =>
-        (error.Code, ErrorReasons.Of(error)) switch
+    private static EtcdError? Find(NodeError error, ServerCallContext context) =>
+        (error.Code, error.Reason) switch
         {
-            (_, ErrorReason.DuplicateKey) => EtcdError.DuplicateKey,
-            (_, ErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
+            (_, NodeErrorReason.DuplicateKey) => EtcdError.DuplicateKey,
+            (_, NodeErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
             // Only a lease grant can fail with AlreadyExists in the etcd API.
-            (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
+            (_, NodeErrorReason.AlreadyExists) => EtcdError.LeaseExists,
             // Translate this to an error that etcd clients retry. A client that was pointed at this cluster before the
             // migration from etcd had finished then recovers by itself.
-            (_, ErrorReason.Migrating) => EtcdError.Migrating,
+            (_, NodeErrorReason.Migrating) => EtcdError.Migrating,
             // etcd has no equivalent error, so the native message with its cause and remedy is kept.
-            (_, ErrorReason.MemoryFull) => null,
-            (ErrorCode.Compacted, _) => EtcdError.Compacted,
-            (ErrorCode.FutureRevision, _) => EtcdError.FutureRevision,
-            (ErrorCode.LeaseNotFound, _) => EtcdError.LeaseNotFound,
-            (ErrorCode.Unavailable or ErrorCode.NotLeader, _) when error.OutcomeUnknown => EtcdError.TimedOut,
-            (ErrorCode.QuotaExceeded, _) or (_, ErrorReason.DiskFull or ErrorReason.LeaseTableFull) =>
+            (_, NodeErrorReason.MemoryFull) => null,
+            (NodeErrorCode.Compacted, _) => EtcdError.Compacted,
+            (NodeErrorCode.FutureRevision, _) => EtcdError.FutureRevision,
+            (NodeErrorCode.LeaseNotFound, _) => EtcdError.LeaseNotFound,
+            (NodeErrorCode.Unavailable or NodeErrorCode.NotLeader, _) when error.OutcomeUnknown => EtcdError.TimedOut,
+            (NodeErrorCode.QuotaExceeded, _) or (_, NodeErrorReason.DiskFull or NodeErrorReason.LeaseTableFull) =>
                 EtcdError.NoSpace,
-            (ErrorCode.ResourceExhausted, _) => EtcdError.TooManyRequests,
-            (ErrorCode.Unavailable, ErrorReason.Stopping) => EtcdError.Stopped,
-            (ErrorCode.Unavailable, _) => EtcdError.NoLeader,
-            (ErrorCode.NotLeader, _) => error.LeaderNode == 0 ? EtcdError.NoLeader : EtcdError.LeaderChanged,
-            (ErrorCode.EpochNotMatch, _) => EtcdError.LeaderChanged,
-            (ErrorCode.DeadlineExceeded, _) =>
+            (NodeErrorCode.ResourceExhausted, _) => EtcdError.TooManyRequests,
+            (NodeErrorCode.Unavailable, NodeErrorReason.Stopping) => EtcdError.Stopped,
+            (NodeErrorCode.Unavailable, _) => EtcdError.NoLeader,
+            (NodeErrorCode.NotLeader, _) => error.LeaderNode.Value == 0 ? EtcdError.NoLeader : EtcdError.LeaderChanged,
+            (NodeErrorCode.EpochNotMatch, _) => EtcdError.LeaderChanged,
+            (NodeErrorCode.DeadlineExceeded, _) =>
                 HasOwnDeadline(context) ? EtcdError.DeadlineExceeded : EtcdError.TimedOut,
-            (ErrorCode.PermissionDenied, _) or (_, ErrorReason.UnknownUser) => EtcdError.PermissionDenied,
-            (ErrorCode.Unauthenticated, _) => EtcdError.UserNameEmpty,
-            (ErrorCode.TokenExpired, _) => EtcdError.InvalidAuthToken,
+            (NodeErrorCode.PermissionDenied, _) or (_, NodeErrorReason.UnknownUser) => EtcdError.PermissionDenied,
+            (NodeErrorCode.Unauthenticated, _) => EtcdError.UserNameEmpty,
+            (NodeErrorCode.TokenExpired, _) => EtcdError.InvalidAuthToken,
             _ => null,
         };
 

@@ -2,7 +2,7 @@ using System.Numerics;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.V3;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd;
@@ -11,16 +11,14 @@ namespace KvStore.Server.Etcd;
 /// Hashes the keys that exist at a revision, as this node's replica stores them. Replicas of one keyspace have equal
 /// hashes at equal revisions. The hash differs from etcd's, which covers etcd's storage format.
 /// </summary>
-internal sealed class EtcdHashes(EtcdKeyspaces keyspaces, EtcdHeaders headers, InProcessServiceRegistry native)
+internal sealed class EtcdHashes(EtcdKeyspaces keyspaces, EtcdHeaders headers, NestedCalls native)
 {
-    private const string Kv = "kvstore.v1.Kv";
-
     /// <param name="revision">The revision to hash. A number below 1 selects the newest.</param>
     public async Task<HashKVResponse> ComputeAsync(long revision, ServerCallContext context)
     {
         var keyspace = keyspaces.Of(context);
         var history = await native
-            .Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>(Kv, "DescribeHistory")(
+            .Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>()(
                 new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower }, context)
             .ConfigureAwait(false);
         var scan = new Native.ScanRequest
@@ -31,7 +29,7 @@ internal sealed class EtcdHashes(EtcdKeyspaces keyspaces, EtcdHeaders headers, I
         var hash = uint.MaxValue;
         do
         {
-            var page = await native.Unary<Native.ScanRequest, Native.ScanResponse>(Kv, "Scan")(scan, context)
+            var page = await native.Unary<Native.ScanRequest, Native.ScanResponse>()(scan, context)
                 .ConfigureAwait(false);
             foreach (var kv in page.Kvs)
             {

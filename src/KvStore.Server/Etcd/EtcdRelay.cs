@@ -1,9 +1,9 @@
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Etcd;
 using KvStore.Node;
 using KvStore.Server.Access;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 
 namespace KvStore.Server.Etcd;
@@ -14,22 +14,19 @@ namespace KvStore.Server.Etcd;
 /// replica.
 /// </summary>
 internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, AccessGate gate,
-    CancellationToken stopping)
+    CancellationToken stopping) : PipelineStage(StageScope.Call)
 {
-    /// <summary>Relays the unary calls of a service.</summary>
-    public ServerServiceDefinition Wrap(ServerServiceDefinition service)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new UnaryBinder(builder, this));
-        return builder.Build();
-    }
-
-    /// <summary>Relays the streaming calls of a service to any replica. They must not need the leader.</summary>
-    public ServerServiceDefinition WrapStreams(ServerServiceDefinition service)
-    {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new StreamBinder(builder, this));
-        return builder.Build();
+        // Any replica can serve these streams.
+        if (method is { IsStream: true, ServiceName: "etcdserverpb.Watch" or "etcdserverpb.Maintenance" })
+            return call => ServeStreamAsync(call, next);
+        if (method is not { IsStream: false, ServiceName: "etcdserverpb.KV" or "etcdserverpb.Lease" }) return next;
+        var effect = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases"
+            ? CallEffect.Reads : CallEffect.Writes;
+        return call => keyspaces.Of(call.Context) is var keyspace && node.Hears(keyspace.Group)
+            ? next(call) : RelayAsync(keyspace, call, effect, next);
     }
 
     /// <summary>
@@ -38,16 +35,23 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     /// </summary>
     public Task<TResponse> ServeAsync<TRequest, TResponse>(TRequest request, ServerCallContext context,
         CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
-        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
+        Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
     {
         var keyspace = keyspaces.Of(context);
         return node.Hears(keyspace.Group)
             ? here(request, context) : RelayAsync(keyspace, request, context, effect, here, there);
     }
 
+    private Task<TResponse?> RelayAsync<TRequest, TResponse>(EtcdKeyspace keyspace, ApiCall<TRequest, TResponse> call,
+        CallEffect effect, CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class => RelayAsync<TRequest, TResponse>(keyspace, call.Request!, call.Context, effect,
+            (_, _) => next(call)!,
+            (channel, request, options) => channel.AsyncUnaryCall(call.Method!, null, options, request))!;
+
     private async Task<TResponse> RelayAsync<TRequest, TResponse>(EtcdKeyspace keyspace, TRequest request,
         ServerCallContext context, CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
-        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
+        Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
     {
         await RefuseAnonymousAsync(context).ConfigureAwait(false);
         return await router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, effect), () =>
@@ -68,29 +72,38 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             ? gate.RequireUserAsync(caller, context.Method, MetaGroupLossPolicy.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 
-    /// <param name="there">Runs the call on a replica. Its cancellation token source cancels the call.</param>
-    private async Task ServeStreamAsync(ServerCallContext context, Func<Task> here,
-        Func<CallInvoker, CallOptions, CancellationTokenSource, Task> there)
+    private async Task<TResponse?> ServeStreamAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
     {
+        var context = call.Context;
         var keyspace = keyspaces.Of(context);
-        if (router.ChannelToReplica(keyspace.Group, context) is not { } channel)
-        {
-            await here().ConfigureAwait(false);
-            return;
-        }
+        if (router.ChannelToReplica(keyspace.Group, context) is not { } replica)
+            return await next(call).ConfigureAwait(false);
+
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
+        var options = With(Router.Options(context), keyspace, context).WithCancellationToken(ended.Token);
         try
         {
-            await there(channel.CreateCallInvoker(),
-                With(Router.Options(context), keyspace, context).WithCancellationToken(ended.Token), ended)
-                .ConfigureAwait(false);
+            if (call.Requests is { } requests)
+            {
+                using var duplex = replica.AsyncDuplexStreamingCall(call.Method!, null, options);
+                await StreamPump.RunAsync(duplex, requests, call.Responses!, ended).ConfigureAwait(false);
+                return null;
+            }
+
+            using var stream = replica.AsyncServerStreamingCall(call.Method!, null, options, call.Request!);
+            while (await stream.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
+                await call.Responses!.WriteAsync(stream.ResponseStream.Current, context.CancellationToken)
+                    .ConfigureAwait(false);
+            return null;
         }
         catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
             throw EtcdError.Stopped.ToException();
         }
-        catch (RpcException e) when (EtcdErrors.NativeOf(e) is null
-            && !context.CancellationToken.IsCancellationRequested)
+        catch (RpcException e) when (Errors.Of(e) is null && !context.CancellationToken.IsCancellationRequested)
         {
             // The connection to the replica has failed. The client's next stream is relayed to another replica.
             throw EtcdError.LeaderChanged.ToException();
@@ -102,50 +115,5 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
         if (RequireLeaderCheck.IsRequested(context)) options.Headers.Add(RequireLeaderCheck.Header, "true");
         return options;
-    }
-
-    private sealed class UnaryBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay)
-        : PassThroughBinder(builder)
-    {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            UnaryServerMethod<TRequest, TResponse>? handler)
-        {
-            var effect = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases"
-                ? CallEffect.Reads : CallEffect.Writes;
-            Func<TRequest, ServerCallContext, Task<TResponse>> here = handler!.Invoke;
-            Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there =
-                (channel, request, options) =>
-                    channel.CreateCallInvoker().AsyncUnaryCall(method, null, options, request);
-            Builder.AddMethod(method, (TRequest request, ServerCallContext context) =>
-                relay.ServeAsync(request, context, effect, here, there));
-        }
-    }
-
-    private sealed class StreamBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay)
-        : PassThroughBinder(builder)
-    {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-            Builder.AddMethod(method,
-                (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                    ServerCallContext context) => relay.ServeStreamAsync(context,
-                    () => handler!(requests, responses, context), async (replica, options, ended) =>
-                    {
-                        using var call = replica.AsyncDuplexStreamingCall(method, null, options);
-                        await StreamPump.RunAsync(call, requests, responses, ended).ConfigureAwait(false);
-                    }));
-
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-            Builder.AddMethod(method,
-                (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                    relay.ServeStreamAsync(context, () => handler!(request, responses, context),
-                    async (replica, options, ended) =>
-                    {
-                        using var call = replica.AsyncServerStreamingCall(method, null, options, request);
-                        while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
-                            await responses.WriteAsync(call.ResponseStream.Current, context.CancellationToken)
-                                .ConfigureAwait(false);
-                    }));
     }
 }

@@ -6,7 +6,7 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using Native = KvStore.Protocol.V1;
 using RecordId = KvStore.Storage.Engine.RecordId;
 using StoredRecord = KvStore.Storage.Engine.StoredRecord;
@@ -15,7 +15,7 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>Streams a keyspace from this node's replica as a snapshot file that etcd can restore.</summary>
 internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    InProcessServiceRegistry native,
+    NestedCalls native,
     AccessGate gate, EtcdAccounts accounts)
 {
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
     {
         var (keyspace, cancellationToken) = (keyspaces.Of(context), context.CancellationToken);
         // The scan is authorized and audited as a read of the whole keyspace.
-        await native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan")(
+        await native.Unary<Native.ScanRequest, Native.ScanResponse>()(
             new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower, Limit = 1 }, context)
             .ConfigureAwait(false);
         await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);

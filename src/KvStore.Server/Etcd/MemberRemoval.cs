@@ -3,7 +3,7 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using Native = KvStore.Protocol.V1;
@@ -14,14 +14,14 @@ namespace KvStore.Server.Etcd;
 /// Answers Cluster.MemberRemove by draining and removing the node. Operators erase a member as soon as the call has
 /// succeeded, so it succeeds only when the cluster no longer depends on the node.
 /// </summary>
-internal sealed class MemberRemoval(KvNode node, InProcessServiceRegistry native, Router router)
+internal sealed class MemberRemoval(KvNode node, NestedCalls native, Router router)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     /// <summary>Leaves time for the error to reach the client before its deadline.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
 
     private readonly UnaryServerMethod<Native.RemoveNodeRequest, Native.RemoveNodeResponse> _remove =
-        native.Unary<Native.RemoveNodeRequest, Native.RemoveNodeResponse>("kvstore.v1.Members", "RemoveNode");
+        native.Unary<Native.RemoveNodeRequest, Native.RemoveNodeResponse>();
 
     public async Task RemoveAsync(NodeId id, ServerCallContext context)
     {

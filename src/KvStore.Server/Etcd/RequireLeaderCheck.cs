@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd;
 
@@ -12,6 +13,7 @@ namespace KvStore.Server.Etcd;
 /// <param name="waitMax">How long a unary call waits for a leader, so that it survives a leader transfer.</param>
 /// <param name="leaderlessMax">How long a stream may be without a leader, so that it survives an election.</param>
 internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, TimeSpan waitMax, TimeSpan leaderlessMax)
+    : PipelineStage(StageScope.Request)
 {
     public const string Header = "hasleader";
     private const int ChecksPerLimit = 5;
@@ -26,24 +28,32 @@ internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, T
     /// <summary>Whether the call requires a leader, and this node's replica knows none.</summary>
     public bool IsMissing(ServerCallContext context) => IsRequested(context) && HasNone(keyspaces.Of(context).Group);
 
-    /// <exception cref="NodeException">The call requires a leader, and none has appeared in time.</exception>
-    public async ValueTask WaitAsync(ServerCallContext context)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => method.Api != ApiKind.Etcd ? next
+        : call => !IsRequested(call.Context) ? next(call)
+            : method.IsStream ? RunAsync(call, next) : WaitAsync(call, next);
+
+    /// <exception cref="NodeException">No leader has appeared in time.</exception>
+    private async Task<TResponse?> WaitAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
     {
-        for (var waited = TimeSpan.Zero; IsMissing(context); waited += PollInterval)
+        for (var waited = TimeSpan.Zero; IsMissing(call.Context); waited += PollInterval)
         {
             if (waited >= waitMax) throw new NodeException(NoLeader);
-            await Task.Delay(PollInterval, context.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, call.Context.CancellationToken).ConfigureAwait(false);
         }
+        return await next(call).ConfigureAwait(false);
     }
 
-    /// <summary>Runs a stream's handler, and ends it if it requires a leader and has had none for too long.</summary>
-    public async Task RunAsync(ServerCallContext context, Func<ServerCallContext, Task> handler)
+    /// <summary>Runs a stream's handler, and ends it if the group has had no leader for too long.</summary>
+    private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> stream,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
     {
-        if (!IsRequested(context))
-        {
-            await handler(context).ConfigureAwait(false);
-            return;
-        }
+        var context = stream.Context;
         var (group, misses, interval) = (keyspaces.Of(context).Group, 0, leaderlessMax / ChecksPerLimit);
         using var call = new CancellableCall(context);
         using var checks = new Timer(_ =>
@@ -53,7 +63,7 @@ internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, T
         }, null, interval, interval);
         try
         {
-            await handler(call).ConfigureAwait(false);
+            return await next(stream with { Context = call }).ConfigureAwait(false);
         }
         catch (Exception e) when (call.EndedBy is { } error && e is OperationCanceledException or RpcException)
         {

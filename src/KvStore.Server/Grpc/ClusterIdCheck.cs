@@ -1,42 +1,26 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 
 namespace KvStore.Server.Grpc;
 
 /// <summary>Refuses requests that carry the id of another cluster. Requests without an id are served.</summary>
-internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, string clusterId)
-    : PassThroughBinder(builder)
+internal sealed class ClusterIdCheck(string clusterId) : PipelineStage(StageScope.Request)
 {
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, ReadOnlyMemory<byte> clusterId)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => call =>
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new ClusterIdCheck(builder, Convert.ToHexStringLower(clusterId.Span)));
-        return builder.Build();
-    }
+        Check(call.Context);
+        return next(call);
+    };
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler) =>
-        base.AddMethod<TRequest, TResponse>(method, (request, context) => handler!(request, Checked(context)));
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                handler!(request, responses, Checked(context)));
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                ServerCallContext context) => handler!(requests, responses, Checked(context)));
-
-    private ServerCallContext Checked(ServerCallContext context)
+    private void Check(ServerCallContext context)
     {
         var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
-        if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return context;
+        if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return;
         // For a forwarded call, report Unavailable instead of a cluster id mismatch. The forwarding node reached the
         // wrong cluster, but the client itself is connected to the correct one.
         if (Router.IsForwarded(context))

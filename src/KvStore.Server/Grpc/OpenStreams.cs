@@ -1,25 +1,22 @@
 using Grpc.Core;
+using KvStore.Server.Pipeline;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// The outermost layer of every streaming call. It signals when the last stream has closed, because a web server that
-/// is stopped before then waits for the clients of open streams to disconnect. Thread-safe.
+/// Counts the open streams, and signals when the last one has closed, because a web server that is stopped before then
+/// waits for the clients of open streams to disconnect. Thread-safe.
 /// </summary>
-internal sealed class OpenStreams
+internal sealed class OpenStreams() : PipelineStage(StageScope.Request)
 {
     private readonly TaskCompletionSource _none = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _open;
     private volatile bool _ending;
 
-    public ServerServiceDefinition Count(ServerServiceDefinition service)
-    {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new StreamCountingBinder(builder, this));
-        return builder.Build();
-    }
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => method.IsStream ? call => RunAsync(call, next) : next;
 
     /// <summary>Counts the calls of an endpoint that a library has mapped.</summary>
     public void Count(EndpointBuilder endpoint)
@@ -44,17 +41,20 @@ internal sealed class OpenStreams
         await Task.WhenAny(_none.Task, Task.Delay(max)).ConfigureAwait(false);
     }
 
-    private async Task RunAsync(ServerCallContext context, Func<Task> handler)
+    private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
     {
-        var http = context.GetHttpContext();
+        var http = call.Context.GetHttpContext();
         ConnectionStreamLimiter.Admit(http);
         Enter(http);
         try
         {
-            await handler().ConfigureAwait(false);
+            return await next(call).ConfigureAwait(false);
         }
         catch (InvalidOperationException e) when (http.RequestAborted.IsCancellationRequested
-            || context.Status.StatusCode == StatusCode.DeadlineExceeded)
+            || call.Context.Status.StatusCode == StatusCode.DeadlineExceeded)
         {
             // The stream was closed while the handler was using it, which must not be logged as a failure.
             throw new OperationCanceledException("The call was cancelled, or its deadline has passed.", e);
@@ -73,22 +73,5 @@ internal sealed class OpenStreams
     {
         if (Interlocked.Decrement(ref _open) == 0 && _ending) _none.TrySetResult();
         return Task.CompletedTask;
-    }
-
-    private sealed class StreamCountingBinder(ServerServiceDefinition.Builder builder, OpenStreams streams)
-        : PassThroughBinder(builder)
-    {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-            Builder.AddMethod(method,
-                (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                    streams.RunAsync(context, () => handler!(request, responses, context)));
-
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-            DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-            Builder.AddMethod(method,
-                (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                    ServerCallContext context) =>
-                    streams.RunAsync(context, () => handler!(requests, responses, context)));
     }
 }

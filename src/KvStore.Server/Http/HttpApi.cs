@@ -4,6 +4,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Hosting;
+using KvStore.Server.Pipeline;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -11,15 +12,21 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace KvStore.Server.Http;
 
 /// <summary>
-/// The entry point of the HTTP API (docs/internals/decisions/http-api.md). It refuses web pages, authenticates the
-/// caller, runs the route's handler and reports its errors.
+/// The entry point of the HTTP API (docs/internals/decisions/http-api.md). It refuses web pages, sends the request
+/// through the pipeline to its route, and reports its errors.
 /// </summary>
-internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator callers, HttpBackend backend)
+internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipeline, HttpBackend backend)
 {
     /// <summary>A header that no web page can send, because browsers reserve the prefix "Sec-".</summary>
     private const string ClientHeader = "Sec-KvStore-Client";
 
     private readonly TrustedHosts _hosts = new(options);
+    private readonly Dictionary<string, Func<HttpCall, RouteContext, Task>> _routes = HttpRoutes.Served.ToDictionary(
+        route => route.Name, route => pipeline.ForRoute<HttpCall>(route.Describe(), call =>
+        {
+            call.Target.ParseQuery(route.Query);
+            return route.Handler(call);
+        }));
 
     /// <summary>Returns the size limit of a request body, which allows for the base64 form of any write.</summary>
     public static int BodyBytesMax(KvStoreServerOptions options) => Math.Max(6 << 20, 2 * options.ValueBytesMax);
@@ -43,15 +50,13 @@ internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator 
         {
             Admit(http.Request);
             var route = HttpRoutes.Find(http, target);
-            // An idempotency key includes the caller's name, which must be the same on a node without access control.
-            if (!route.IsPublic && (backend.Gate.IsOn || http.Connection.ClientCertificate is not null))
-                await AuthenticateAsync(http, route).ConfigureAwait(false);
-            target.ParseQuery(route.Query);
             var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
-            using var call = new HttpCall(http, target, backend, bodyBytesMax);
+            var context = new RouteContext(http, route.Name,
+                CallerAuthenticator.BearerTokenOf(http.Request.Headers.Authorization.ToString()));
+            using var call = new HttpCall(http, context, target, backend, bodyBytesMax);
             try
             {
-                await route.Handler(call).ConfigureAwait(false);
+                await _routes[route.Name](call, context).ConfigureAwait(false);
             }
             catch (Exception e) when (call.IsTokenRevoked
                 && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
@@ -86,13 +91,5 @@ internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator 
             throw new ProblemException(new Problem(NodeErrorCode.PermissionDenied,
                 $"without TLS, the HTTP API does not answer to the name '{request.Host.Host}'; add the name to the "
                 + $"setting ConsoleHosts, or send the header {ClientHeader}: 1"));
-    }
-
-    private async ValueTask AuthenticateAsync(HttpContext http, HttpRoute route)
-    {
-        var caller = await callers.IdentifyAsync(http).ConfigureAwait(false) with { UsesHttpApi = true };
-        await backend.Gate.RequireUserAsync(caller, route.Name, MetaGroupLossPolicy.Unavailable, http.RequestAborted)
-            .ConfigureAwait(false);
-        http.Features.Set(caller);
     }
 }

@@ -1,23 +1,20 @@
 using KvStore.Node;
 using KvStore.Server.Access;
-using KvStore.Server.Grpc;
-using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Routes;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http;
 
 /// <summary>The parts of the client port that the HTTP API shares with the gRPC API.</summary>
-/// <param name="Served">The handlers exactly as gRPC serves them.</param>
-/// <param name="Nested">The handlers without the limits that count once per request.</param>
-/// <param name="WhenFull">Limits the requests that use <paramref name="Nested"/> while memory is full.</param>
+/// <param name="Nested">The native methods.</param>
+/// <param name="Clients">Supplies the SDK's logic for lists, watches and recipes.</param>
 /// <param name="Gate">The access control.</param>
 /// <param name="Running">Checks running requests again when users change.</param>
 /// <param name="Ranges">Supplies the cluster map.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
-internal sealed record HttpBackend(InProcessServiceRegistry Served, InProcessServiceRegistry Nested,
-    LowMemoryCallLimiter WhenFull,
-    AccessGate Gate, RunningCalls Running, RangeResolver Ranges, CancellationToken Stopping)
+internal sealed record HttpBackend(NestedCalls Nested, RequestClients Clients, AccessGate Gate, RunningCalls Running,
+    RangeResolver Ranges, CancellationToken Stopping)
 {
     /// <summary>
     /// Returns the error that replaces SESSION_EXPIRED for a write with an idempotency key. A leader of an earlier

@@ -4,19 +4,18 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
-using KvStore.Server.Grpc;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
 using Microsoft.AspNetCore.Http;
 using sdk::KvStore.Client;
-using sdk::KvStore.Client.Internal.Transport;
 using sdk::KvStore.Client.Leases;
 
 namespace KvStore.Server.Http;
 
 /// <summary>One request to the HTTP API: its input, its access to the cluster as its caller, and its output.</summary>
-internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBackend backend, int bodyBytesMax)
-    : IDisposable
+internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTarget target, HttpBackend backend,
+    int bodyBytesMax) : IDisposable
 {
     private ReadOnlyMemory<byte> _body;
     private KvClient? _client;
@@ -43,10 +42,9 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     public async Task<T> ReadJsonAsync<T>(Func<JsonInput, T> read) =>
         JsonInput.Parse(await ReadBodyAsync().ConfigureAwait(false), new(CallMemory.Of(http).Request), read);
 
-    /// <summary>Calls a unary gRPC method, such as <c>/kvstore.v1.Kv/Get</c>.</summary>
-    public Task<TResponse> CallAsync<TRequest, TResponse>(string method, TRequest request)
-        where TRequest : class where TResponse : class =>
-        ((UnaryServerMethod<TRequest, TResponse>)backend.Served[method])(request, new Context(http, method));
+    /// <summary>Calls the native method that has these messages.</summary>
+    public Task<TResponse> CallAsync<TRequest, TResponse>(TRequest request)
+        where TRequest : class where TResponse : class => backend.Nested.Unary<TRequest, TResponse>()(request, context);
 
     /// <summary>
     /// Returns the id of the request's first write, or null if the request has no idempotency key. The body must have
@@ -56,37 +54,22 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     {
         if (IdempotencyKey.Of(http, target, _body.Span, backend.Gate) is not { } key) return null;
         if (key.RegistrationIn(target.Keyspace) is { } registration)
-            await CallAsync<OpenSessionRequest, OpenSessionResponse>("/kvstore.v1.Kv/OpenSession", registration)
-                .ConfigureAwait(false);
+            await CallAsync<OpenSessionRequest, OpenSessionResponse>(registration).ConfigureAwait(false);
         return key.FirstWrite;
     }
 
-    /// <summary>Returns an invoker for streaming calls, and for the calls of the SDK.</summary>
-    /// <param name="type">Whether the response to this request is a stream.</param>
-    public CallInvoker Connect(MethodType type)
-    {
-        if (type != MethodType.Unary) ConnectionStreamLimiter.Admit(http);
-        var token = CallerAuthenticator.BearerTokenOf(http.Request.Headers.Authorization.ToString());
-        return backend.Nested.For(http, token);
-    }
+    /// <summary>Returns an invoker for generated gRPC clients.</summary>
+    public CallInvoker Connect() => backend.Nested.For(http, context.Token);
 
-    /// <summary>Creates an SDK client for leases, which are served even while the node's memory is full.</summary>
-    public KvLeases CreateLeaseClient() => CreateClient(null, MethodType.Unary, new KvClientOptions()).Leases;
+    /// <summary>Returns the SDK's lease API, for a route without a keyspace.</summary>
+    public KvLeases CreateLeaseClient() =>
+        (_client = backend.Clients.Create(Connect(), null, "default", KvLockScope.Cluster)).Leases;
 
-    /// <summary>Creates an SDK client for the keyspace in the path, which is disposed with this request.</summary>
+    /// <summary>Creates a view of the node's SDK client for the keyspace in the path, and for this request.</summary>
     /// <param name="firstWrite">The result of <see cref="BeginWriteAsync"/>.</param>
-    /// <param name="type">Whether the request counts as a stream, because it may stay open for a long time.</param>
     /// <param name="lockScope">Whether the names of the client's locks include the keyspace.</param>
-    public KvClient CreateClient(WriteId? firstWrite = null, MethodType type = MethodType.Unary,
-        KvLockScope lockScope = KvLockScope.Cluster)
-    {
-        // The client would wait until the caller's rate limit admits it, instead of reporting the limit.
-        if (http.Features.Get<Caller>() is { } caller && backend.Gate.RateLimiter?.Check(caller) is { } throttled)
-            throw new NodeException(throttled);
-        backend.WhenFull.Admit(new Context(http, target.Original), type);
-        return CreateClient(firstWrite, type,
-            new KvClientOptions { DefaultKeyspace = target.Keyspace, LockScope = lockScope });
-    }
+    public KvClient CreateClient(WriteId? firstWrite = null, KvLockScope lockScope = KvLockScope.Cluster) =>
+        _client = backend.Clients.Create(Connect(), firstWrite, target.Keyspace, lockScope);
 
     /// <summary>Sends a JSON object with the members that the callback writes.</summary>
     public Task SendJsonAsync(Action<Utf8JsonWriter> members) =>
@@ -122,14 +105,5 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
             if (backend.Gate.Check(caller, access) is { Code: NodeErrorCode.TokenExpired }) _ = revoked.CancelAsync();
         });
         return revoked.Token;
-    }
-
-    private KvClient CreateClient(WriteId? firstWrite, MethodType type, KvClientOptions options) => _client =
-        InProcessChannel.CreateClient(new SdkInterceptor(Connect(type), firstWrite, backend).Invoker, options);
-
-    private sealed class Context(HttpContext http, string method)
-        : InProcessCall(http, method, DateTime.MaxValue, http.RequestAborted)
-    {
-        protected override Metadata RequestHeadersCore => Metadata.Empty;
     }
 }

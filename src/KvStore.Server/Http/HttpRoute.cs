@@ -1,3 +1,5 @@
+using KvStore.Server.Pipeline;
+
 namespace KvStore.Server.Http;
 
 /// <summary>One operation of the HTTP API.</summary>
@@ -14,4 +16,15 @@ internal sealed record HttpRoute(string Method, string Template, Func<HttpCall, 
     public string Name { get; } = $"{Method} {RequestTarget.Root}{Template}";
 
     public string[] Segments { get; } = Template.Split('/');
+
+    /// <summary>Describes the route to the pipeline. A request that may wait for long counts as a stream.</summary>
+    public ApiMethod Describe()
+    {
+        var accessesKeys = Segments is ["keyspaces", _, not "drop", ..];
+        var isStream = (Method, Segments[^1]) is ("GET", "watch") or ("POST", "take");
+        return ApiMethod.Route(ApiKind.Http, Name, isStream) with
+        {
+            IsPublic = IsPublic, AccessesKeys = accessesKeys, MayOverdraw = accessesKeys && Method is "POST" or "PATCH",
+        };
+    }
 }

@@ -49,14 +49,13 @@ internal static class HttpRoutes
         new("DELETE", "leases/{lease}", LeaseEndpoints.RevokeAsync),
         new("POST", "leases/{lease}/renew", LeaseEndpoints.RenewAsync),
         new("GET", "locks/{name}", LockEndpoints.DescribeAsync),
-        new("POST", "locks/{name}/acquire", call => LockEndpoints.ClaimAsync(call, "/kvstore.v1.Lock/Acquire")),
-        new("POST", "locks/{name}/release", call => LockEndpoints.ReleaseAsync(call, "/kvstore.v1.Lock/Release")),
+        new("POST", "locks/{name}/acquire", LockEndpoints.AcquireAsync),
+        new("POST", "locks/{name}/release", LockEndpoints.ReleaseAsync),
         new("GET", "elections/{name}", LockEndpoints.GetLeaderAsync),
         new("GET", "elections/{name}/watch", LockEndpoints.WatchLeaderAsync),
-        new("POST", "elections/{name}/campaign",
-            call => LockEndpoints.ClaimAsync(call, "/kvstore.v1.Election/Campaign")),
+        new("POST", "elections/{name}/campaign", LockEndpoints.CampaignAsync),
         new("POST", "elections/{name}/proclaim", LockEndpoints.ProclaimAsync),
-        new("POST", "elections/{name}/resign", call => LockEndpoints.ReleaseAsync(call, "/kvstore.v1.Election/Resign")),
+        new("POST", "elections/{name}/resign", LockEndpoints.ResignAsync),
         new("POST", "keyspaces", ClusterEndpoints.CreateKeyspaceAsync),
         new("POST", $"{Keyspace}/drop", ClusterEndpoints.DropKeyspaceAsync),
         new("GET", "nodes", ClusterEndpoints.ListNodesAsync),
@@ -65,7 +64,7 @@ internal static class HttpRoutes
     ];
 
     /// <summary>All routes, followed by those that HTTP implies: HEAD wherever GET ends, and OPTIONS.</summary>
-    private static readonly HttpRoute[] Served =
+    public static HttpRoute[] Served { get; } =
     [
         .. All,
         .. All.Where(route => route.Method == "GET" && route.Segments[^1] is not ("watch" or "{key}"))

@@ -29,11 +29,12 @@ internal sealed record Problem(NodeError Error)
         {
             ProblemException own => own.Problem,
             BadHttpRequestException bad => new(NodeErrorCode.InvalidArgument, bad.Message) { Status = bad.StatusCode },
-            NodeException node => Of(node.Error, backend),
-            RpcException rpc when rpc.Trailers.GetValueBytes(Errors.Trailer) is { } details =>
-                Of(Errors.FromProto(Protocol.V1.Error.Parser.ParseFrom(details)), backend),
+            _ when Errors.Of(failure) is { } error => Of(error, backend),
             RpcException rpc =>
                 new(new NodeError(CodeOf(rpc.StatusCode), rpc.Status.Detail) { OutcomeUnknown = mayWrite }),
+            KvException { Reported: { } reported } client => Of(
+                Errors.FromProto(reported) with { Message = client.Message, OutcomeUnknown = client.OutcomeUnknown },
+                backend),
             KvException client => new(new NodeError(CodeOf(client), client.Message)
             {
                 Reason = (NodeErrorReason)client.Reason, OutcomeUnknown = client.OutcomeUnknown,
@@ -84,6 +85,7 @@ internal sealed record Problem(NodeError Error)
         _ => NodeErrorCode.Internal,
     };
 
+    /// <summary>Classifies an error that the SDK has found itself, rather than received from a node.</summary>
     private static NodeErrorCode CodeOf(KvException failure) => failure switch
     {
         KvInvalidArgumentException => NodeErrorCode.InvalidArgument,
@@ -91,12 +93,8 @@ internal sealed record Problem(NodeError Error)
         KvLeaseNotFoundException => NodeErrorCode.LeaseNotFound,
         KvLockNotFoundException => NodeErrorCode.LockNotFound,
         KvFencedException => NodeErrorCode.Fenced,
-        KvPreconditionFailedException or KvSessionExpiredException => NodeErrorCode.FailedPrecondition,
-        KvCompactedException => NodeErrorCode.Compacted,
-        KvFutureRevisionException => NodeErrorCode.FutureRevision,
-        KvPermissionDeniedException { Reason: KvErrorReason.UnknownUser } => NodeErrorCode.Unauthenticated,
+        KvPreconditionFailedException => NodeErrorCode.FailedPrecondition,
         KvPermissionDeniedException => NodeErrorCode.PermissionDenied,
-        KvQuotaExceededException => NodeErrorCode.QuotaExceeded,
         KvResourceExhaustedException => NodeErrorCode.ResourceExhausted,
         KvTimeoutException => NodeErrorCode.DeadlineExceeded,
         { IsTransient: true } => NodeErrorCode.Unavailable,

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
@@ -201,7 +200,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         Fence? Fence);
 
     private Task<TResponse> Write<TResponse>(ServerCallContext context, CommonWriteFields head, Operation operation,
-        ResponseFactory<TResponse> respond, Func<GrpcChannel, CallOptions, Task<TResponse>> forward) =>
+        ResponseFactory<TResponse> respond, Func<CallInvoker, CallOptions, Task<TResponse>> forward) =>
         Serve(context, Consistency.Linearizable, head.Route,
             () => ranges.Resolve(head.Keyspace, head.Key.Span, head.Route), range =>
         {
@@ -220,7 +219,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         {
             AtDeadline(context, MayBeProposed);
             return forward(channel, options);
-        }, CallEffect.Writes);
+        }, head.WriteId is null ? CallEffect.Writes : CallEffect.RepeatableWrite);
 
     /// <summary>
     /// Builds a batch of one operation, because a batch has the same encoding as the commands in the log.
@@ -304,7 +303,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     private Task<TResponse> Serve<TResponse>(ServerCallContext context, Consistency consistency, Route? route,
         Func<RangeDescriptor> find, Func<RangeDescriptor, Task<TResponse>> here,
-        Func<GrpcChannel, CallOptions, Task<TResponse>> there, CallEffect effect = CallEffect.Reads)
+        Func<CallInvoker, CallOptions, Task<TResponse>> there, CallEffect effect = CallEffect.Reads)
     {
         var wanted = consistency is Consistency.Follower or Consistency.Bounded or Consistency.Stale
             ? ReplicaRequirement.Any : ReplicaRequirement.Leader;

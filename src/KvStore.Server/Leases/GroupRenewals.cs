@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
@@ -68,7 +67,7 @@ internal sealed class GroupRenewals(KvNode node, LockAccessRules claims, ITimeSo
         return leases.FindAll(lease => !refused.ContainsKey(lease));
     }
 
-    private static async Task<LeaseKeepAliveResponse> ForwardAsync(GrpcChannel replica, List<ulong> leases,
+    private static async Task<LeaseKeepAliveResponse> ForwardAsync(CallInvoker replica, List<ulong> leases,
         ServerCallContext context)
     {
         var reason = "it closed the stream";

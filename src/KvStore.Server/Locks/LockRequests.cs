@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Node.Locks;
 using KvStore.Node.Time;
@@ -28,7 +27,7 @@ internal sealed class LockRequests(KvNode node, Router router, LockAccessRules c
     public LockOperations Locks => node.Locks;
 
     /// <summary>Like <see cref="ServeAsync"/>, but for a stream that follows the lock's state.</summary>
-    public Task FollowAsync(ServerCallContext context, string name, Func<Task> here, Func<GrpcChannel, Task> there) =>
+    public Task FollowAsync(ServerCallContext context, string name, Func<Task> here, Func<CallInvoker, Task> there) =>
         Router.IsForwarded(context) || node.Locks.HomeOf(name) is not { } home || node.Follows(home)
             ? here() : router.RelayAsync(home, here, there);
 
@@ -37,7 +36,7 @@ internal sealed class LockRequests(KvNode node, Router router, LockAccessRules c
     /// it to a node that has one.
     /// </summary>
     public Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, string name, CallEffect effect,
-        Func<Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there) =>
+        Func<Task<TResponse>> here, Func<CallInvoker, CallOptions, Task<TResponse>> there) =>
         router.ServeAsync(context, new Routing(ReplicaFor(name), effect),
             () => node.Locks.HomeOf(name) ?? throw NoMap(), static home => home, _ => here(), there);
 

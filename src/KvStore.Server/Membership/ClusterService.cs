@@ -51,10 +51,11 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 }
             }
         }
-        return MapFor(context);
+        return DescribeMap(ClientAddresses.AuthorityOf(context));
     }
 
-    private V1.ClusterMap MapFor(ServerCallContext context)
+    /// <param name="authority">The address that the client connected to, or null if there is no client.</param>
+    public V1.ClusterMap DescribeMap(string? authority)
     {
         if (node.Map is not { } map)
             throw Errors.ToRpc(
@@ -68,7 +69,6 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             Keyspaces = { map.Keyspaces.Select(KeyspaceMessages.ToProto) },
             DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };
-        var authority = ClientAddresses.AuthorityOf(context);
         foreach (var n in map.Nodes)
             answer.Nodes.Add(
                 new V1.NodeDescriptor

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Memory;
 
@@ -8,43 +8,44 @@ namespace KvStore.Server.Memory;
 /// Counts every response against the <see cref="MemoryBudget"/> until it has been sent. The message of a stream waits
 /// for room before it is serialized. A unary response does not, because its handler has reserved room for what it read.
 /// </summary>
-internal sealed class BudgetedResponses(ServerServiceDefinition.Builder builder) : PassThroughBinder(builder)
+internal sealed class BudgetedResponses(MemoryBudget budget) : PipelineStage(StageScope.Request)
 {
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new BudgetedResponses(builder));
-        return builder.Build();
-    }
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler)
-    {
-        // These methods may exceed the budget. They cannot reserve memory in advance, because the size of the response
-        // is known only once the result exists.
-        var mayOverdraw = method.Name is "Transaction" or "CompareAndSwap" or "Txn" or "DeleteRange" or "List"
-            or "TimeToLive" or "LeaseLeases" or "LeaseTimeToLive" or "ReadChanges";
-        Builder.AddMethod(method, async (TRequest request, ServerCallContext context) =>
+        if (method.Api == ApiKind.Console) return call => AttachAsync(call, next);
+        if (method.IsStream)
+            return method.IsRoute ? next
+                : call => next(call with { Responses = new Writer<TResponse>(call.Responses!, call.Context) });
+        return async call =>
         {
-            var memory = CallMemory.Of(context);
-            if (mayOverdraw) await memory.RepaidAsync(context.CancellationToken).ConfigureAwait(false);
-            var response = await handler!(request, context).ConfigureAwait(false);
-            memory.Response.Transfer(((IMessage)response).CalculateSize());
+            var memory = CallMemory.Of(call.Context);
+            if (method.MayOverdraw) await memory.RepaidAsync(call.Context.CancellationToken).ConfigureAwait(false);
+            var response = await next(call).ConfigureAwait(false);
+            // A route counts its response when it has serialized it.
+            if (response is IMessage message) memory.Response.Transfer(message.CalculateSize());
             return response;
-        });
+        };
     }
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                handler!(request, new Writer<TResponse>(responses, context), context));
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                ServerCallContext context) => handler!(requests, new Writer<TResponse>(responses, context), context));
+    /// <summary>Puts a request of the HTTP port under the budget, as the client port does for its own.</summary>
+    private async Task<TResponse?> AttachAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
+    {
+        var http = call.Context.GetHttpContext();
+        var memory = new CallMemory(budget, http, isGrpc: false);
+        http.Features.Set(memory);
+        try
+        {
+            return await next(call).ConfigureAwait(false);
+        }
+        finally
+        {
+            memory.Complete();
+        }
+    }
 
     private sealed class Writer<T>(IServerStreamWriter<T> responses, ServerCallContext context) : IServerStreamWriter<T>
     {

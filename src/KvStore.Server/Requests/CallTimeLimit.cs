@@ -7,7 +7,7 @@ namespace KvStore.Server.Requests;
 /// <summary>Computes the time limit of a call from its deadline. The default is 10 seconds.</summary>
 internal static class CallTimeLimit
 {
-    private static readonly TimeSpan Default = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Default = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the time limit of a session batch, which carries its own timeout.</summary>
     /// <param name="milliseconds">The batch's timeout, or 0 for the default.</param>

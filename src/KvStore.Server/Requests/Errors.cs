@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Requests;
@@ -15,6 +16,7 @@ internal static class Errors
     {
         var message = ToProtoWithoutValue(error);
         if (error.CurrentValue is { } current) message.CurrentValue = current;
+        if (error.Reason == NodeErrorReason.MemoryFull) message.NeedsSmallerRequest = error.NeedsSmallerRequest;
         return message;
     }
 
@@ -30,6 +32,7 @@ internal static class Errors
         // other half. If the name is missing, it fetches the whole cluster map instead.
         Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
+        RequiredClusterVersion = error.RequiredClusterVersion,
         LeaderNode = error.LeaderNode.Value,
         Key = error.Keys is { } keys ? UnsafeByteOperations.UnsafeWrap(keys.Key) : ByteString.Empty,
         OtherKey = error.Keys is { } apart ? UnsafeByteOperations.UnsafeWrap(apart.Other) : ByteString.Empty,
@@ -62,13 +65,26 @@ internal static class Errors
     /// <summary>Converts an error that another node or service has returned. The range and keys are omitted.</summary>
     public static NodeError FromProto(Error error) => new((NodeErrorCode)error.Code, error.Message)
     {
-        Reason = (NodeErrorReason)error.Reason, OutcomeUnknown = error.OutcomeUnknown,
+        Reason = (NodeErrorReason)ErrorReasons.Of(error), OutcomeUnknown = error.OutcomeUnknown,
         LeaderNode = new Raft.NodeId(error.LeaderNode), RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
         CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
+        RequiredClusterVersion = error.RequiredClusterVersion,
+        NeedsSmallerRequest = ErrorReasons.NeedsSmallerRequest(error),
     };
 
+    /// <summary>The exception keeps the error itself, which <see cref="Of"/> returns within this process.</summary>
     public static RpcException ToRpc(NodeError error) =>
-        new(new Status(StatusOf(error.Code), MessageOf(error)), TrailersOf(error));
+        new(new Status(StatusOf(error.Code), MessageOf(error), new NodeException(error)), TrailersOf(error));
+
+    /// <summary>Returns the error that this node or another one has reported with an exception, or null.</summary>
+    public static NodeError? Of(Exception failure) => failure switch
+    {
+        NodeException own => own.Error,
+        RpcException { Status.DebugException: NodeException own } => own.Error,
+        RpcException remote when remote.Trailers.GetValueBytes(Trailer) is { } details =>
+            FromProto(Error.Parser.ParseFrom(details)),
+        _ => null,
+    };
 
     public static Metadata TrailersOf(NodeError error) => new() { { Trailer, ToProto(error).ToByteArray() } };
 

@@ -2,7 +2,6 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol;
-using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
 
@@ -19,8 +18,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5), PauseMax = TimeSpan.FromMilliseconds(100);
 
     private readonly bool _staysHere = forwarding == Forwarding.Once && Router.IsForwarded(context);
-    private readonly MonotonicTime _until = time.Now
-        + (CallTimeLimit.Left(context) is var left && left < node.LeaderTimeout ? left : node.LeaderTimeout);
+    private MonotonicTime _until = EndOfRetries(node, time, context);
+    private bool _hasLostAttempt;
     private NodeId _hint;
     private int _refusals;
     private bool _hasMoved;
@@ -30,6 +29,9 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     /// <inheritdoc cref="Router.Timers"/>
     public TimeProvider Timers { get; init; } = TimeProvider.System;
 
+    /// <summary>The failure of an attempt that may have written, after which the write was sent again.</summary>
+    public NodeError? LostWrite { get; private set; }
+
     /// <summary>Returns the node to try next. The local node's id means that the request is served locally.</summary>
     /// <exception cref="NodeException">No node is known that could serve the request.</exception>
     public NodeId Next(GroupId group, ReplicaRequirement wanted = ReplicaRequirement.Leader)
@@ -37,6 +39,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         if (_staysHere || node.Leads(group)) return node.Id;
         if (wanted == ReplicaRequirement.Any && node.Hears(group)) return node.Id;
         _asked = (group, (_firstGuess ??= guesses.Of(group)) + _refusals);
+        if (!node.Hears(group)) AvoidUnresponsive();
         if (node.NodeToAsk(group, _hint, _asked.Guess) is var next && next != NodeId.None && next != node.Id)
             return next;
         throw new NodeException(
@@ -76,20 +79,37 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     public Task RefusedAsync(RpcException error, CallEffect effect)
     {
         if (_firstGuess is not null) guesses.Failed(_asked.Group, _asked.Guess, error);
-        if (error.Trailers.GetValueBytes(Errors.Trailer) is { } trailer)
-        {
-            var told = Error.Parser.ParseFrom(trailer);
-            // All other errors are returned to the caller unchanged.
-            if (told is not { OutcomeUnknown: false, Code: ErrorCode.NotLeader or ErrorCode.Unavailable }) throw error;
-            return RefusedAsync(Errors.FromProto(told));
-        }
-        if (error.StatusCode != StatusCode.Unavailable) throw error;
-        return RefusedAsync(
-            new NodeError(NodeErrorCode.Unavailable,
+        var reported = Errors.Of(error);
+        var refusal = reported ?? (error.StatusCode != StatusCode.Unavailable ? null
+            : new NodeError(NodeErrorCode.Unavailable,
                 $"the node to which the request was forwarded is unreachable: {error.Status.Detail}")
             {
-                OutcomeUnknown = effect == CallEffect.Writes && !NodeChannel.NeverSent(error),
+                OutcomeUnknown = effect != CallEffect.Reads && !NodeChannel.NeverSent(error),
             });
+        // All other errors are returned to the caller unchanged.
+        if (refusal is not { Code: NodeErrorCode.NotLeader or NodeErrorCode.Unavailable }) throw error;
+        if (refusal.OutcomeUnknown && effect == CallEffect.RepeatableWrite)
+            (LostWrite, refusal) = (refusal, refusal with { OutcomeUnknown = false });
+        // Waiting for a frozen node may have used up the time for retries, so that time starts again, but only once.
+        if (!_hasLostAttempt && reported is null && !NodeChannel.NeverSent(error))
+            (_hasLostAttempt, _until) = (true, EndOfRetries(node, time, context));
+        return refusal.OutcomeUnknown && reported is not null ? throw error : RefusedAsync(refusal);
+    }
+
+    private static MonotonicTime EndOfRetries(KvNode node, ITimeSource time, ServerCallContext context) =>
+        time.Now + (CallTimeLimit.Left(context) is var left && left < node.LeaderTimeout ? left : node.LeaderTimeout);
+
+    /// <summary>Skips the hint and the guesses that name unresponsive nodes, unless all guesses do.</summary>
+    private void AvoidUnresponsive()
+    {
+        var unresponsive = node.RoundTrips.Unresponsive;
+        if (unresponsive.Count == 0) return;
+        for (var guess = _asked.Guess; guess <= _asked.Guess + unresponsive.Count; guess++)
+        {
+            if (unresponsive.Contains(node.NodeToAsk(_asked.Group, NodeId.None, guess))) continue;
+            (_asked.Guess, _hint) = (guess, unresponsive.Contains(_hint) ? NodeId.None : _hint);
+            return;
+        }
     }
 }
 
@@ -105,4 +125,11 @@ internal enum Forwarding
 internal enum ReplicaRequirement { Leader, Any }
 
 /// <summary>Whether a call may have changed data if its response is lost.</summary>
-internal enum CallEffect { Reads, Writes }
+internal enum CallEffect
+{
+    Reads,
+    Writes,
+
+    /// <summary>The call writes, but its write id makes a repetition return the first result.</summary>
+    RepeatableWrite,
+}

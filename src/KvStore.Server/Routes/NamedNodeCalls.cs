@@ -1,10 +1,9 @@
 using System.Globalization;
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Protocol;
 using KvStore.Raft;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Routes;
@@ -13,24 +12,24 @@ namespace KvStore.Server.Routes;
 /// Forwards a unary call to the node that its <see cref="CallHeaders.Node"/> header names, for a client that cannot
 /// reach that node itself.
 /// </summary>
-internal sealed class NamedNodeCalls(ServerServiceDefinition.Builder builder, NodeId self, Router router)
-    : PassThroughBinder(builder)
+internal sealed class NamedNodeCalls(NodeId self, Router router) : PipelineStage(StageScope.Call)
 {
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, NodeId self, Router router)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new NamedNodeCalls(builder, self, router));
-        return builder.Build();
+        if (method.IsStream
+            || method.ServiceName is not ("kvstore.v1.Cluster" or "kvstore.v1.Monitoring" or "kvstore.v1.Diagnostics"))
+            return next;
+        return call =>
+        {
+            if (TargetOf(call.Context) is not { } target) return next(call);
+            var options = Router.Options(call.Context);
+            return target.AsyncUnaryCall(call.Method!, null, options, call.Request!).ResponseAsync!;
+        };
     }
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler) =>
-        base.AddMethod<TRequest, TResponse>(method, (request, context) => TargetOf(context) is { } target
-            ? target.CreateCallInvoker().AsyncUnaryCall(method, null, Router.Options(context), request).ResponseAsync
-            : handler!(request, context));
-
     /// <summary>Returns null if this node serves the call. A forwarded call does not carry the header.</summary>
-    private GrpcChannel? TargetOf(ServerCallContext context)
+    private CallInvoker? TargetOf(ServerCallContext context)
     {
         if (context.RequestHeaders.GetValue(CallHeaders.Node) is not { } text) return null;
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var node))

@@ -20,6 +20,6 @@ internal sealed class PreferredNodes
     /// </summary>
     public void Failed(GroupId group, int guess, RpcException error)
     {
-        if (error.Trailers.Get(Errors.Trailer) is null) _first[group] = (guess + 1) % ushort.MaxValue;
+        if (Errors.Of(error) is null) _first[group] = (guess + 1) % ushort.MaxValue;
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Node.Time;
@@ -20,8 +21,8 @@ namespace KvStore.Server.Routes;
 /// <summary>
 /// Serves a request locally if possible, and otherwise forwards it to a node that can serve it. A request is forwarded
 /// only once, so two nodes with stale leader information cannot bounce it between them. An attempt that certainly had
-/// no effect because the leader is missing or changing is retried for about as long as an election takes. All other
-/// errors are returned to the caller.
+/// no effect because the leader is missing or changing is retried for about as long as an election takes, and so is a
+/// lost attempt that is safe to repeat. All other errors are returned to the caller.
 /// </summary>
 /// <param name="node">The local node.</param>
 /// <param name="time">The clock that limits retries.</param>
@@ -40,7 +41,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
-    /// <summary>Schedules the pauses between attempts. Tests replace it with virtual time.</summary>
+    /// <summary>Schedules pauses and time limits. Tests replace it with virtual time.</summary>
     public TimeProvider Timers { get; init; } = TimeProvider.System;
 
     /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
@@ -62,43 +63,47 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// <param name="there">Forwards the request to another node.</param>
     public async Task<TResponse> ServeAsync<TTarget, TResponse>(ServerCallContext context, Routing routing,
         Func<TTarget> find, Func<TTarget, GroupId> groupOf,
-        Func<TTarget, Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there)
+        Func<TTarget, Task<TResponse>> here, Func<CallInvoker, CallOptions, Task<TResponse>> there)
     {
         var search = new LeaderSearch(node, time, context, _guesses, routing.Forwarding) { Timers = Timers };
-        while (true)
+        try
         {
-            if (routing.AtDeadline is { } text) DeadlineTrailer.Set(context, text);
-            var hadMap = node.Map is not null;
-            NodeError refusal;
-            try
+            while (true)
             {
-                var target = find();
-                var next = search.Next(groupOf(target), routing.Wanted);
-                return next != node.Id && ChannelTo(next) is { } channel
-                    ? await there(channel, Options(context)).ConfigureAwait(false)
-                    : await here(target).ConfigureAwait(false);
+                if (routing.AtDeadline is { } text && search.LostWrite is null) DeadlineTrailer.Set(context, text);
+                var hadMap = node.Map is not null;
+                try
+                {
+                    var target = find();
+                    var group = groupOf(target);
+                    var next = search.Next(group, routing.Wanted);
+                    var leads = routing.Wanted == ReplicaRequirement.Leader ? group : (GroupId?)null;
+                    return next != node.Id && ChannelTo(next, leads) is { } channel
+                        ? await there(channel, Options(context)).ConfigureAwait(false)
+                        : await here(target).ConfigureAwait(false);
+                }
+                catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound && !hadMap)
+                {
+                    // A node that is joining or replacing another one cannot know what exists.
+                    throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
+                }
+                catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch && routing.FollowsMoves)
+                {
+                    await search.MovedAsync(e.Error).ConfigureAwait(false);
+                }
+                catch (NodeException e)
+                {
+                    await search.RefusedAsync(e.Error).ConfigureAwait(false);
+                }
+                catch (RpcException e)
+                {
+                    await search.RefusedAsync(e, routing.Effect).ConfigureAwait(false);
+                }
             }
-            catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound && !hadMap)
-            {
-                // A node that is joining or replacing another one cannot know what exists. Another node must answer.
-                throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
-            }
-            catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch && routing.FollowsMoves)
-            {
-                await search.MovedAsync(e.Error).ConfigureAwait(false);
-                continue;
-            }
-            catch (NodeException e)
-            {
-                refusal = e.Error;
-            }
-            catch (RpcException e)
-            {
-                await search.RefusedAsync(e, routing.Effect).ConfigureAwait(false);
-                continue;
-            }
-
-            await search.RefusedAsync(refusal).ConfigureAwait(false);
+        }
+        catch (RpcException e) when (search.LostWrite is { } lost && !ProvesNoEffect(Errors.Of(e)))
+        {
+            throw Errors.ToRpc(lost);
         }
     }
 
@@ -106,7 +111,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// Relays a stream for a group without a local replica. There is no retry, because part of the stream may have been
     /// delivered.
     /// </summary>
-    public async Task RelayAsync(GroupId group, Func<Task> here, Func<GrpcChannel, Task> there)
+    public async Task RelayAsync(GroupId group, Func<Task> here, Func<CallInvoker, Task> there)
     {
         var guess = _guesses.Of(group);
         try
@@ -149,21 +154,45 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         foreach (var channel in _channels.Values) channel.Dispose();
     }
 
-    /// <summary>Returns the channel to a node, or null if its address is unknown.</summary>
-    public GrpcChannel? ChannelTo(NodeId id) =>
-        node.Map?.Find(id) is { } descriptor
-            && ClientAddresses.Find(node, descriptor, authority: null) is { Length: > 0 } known
-            ? _channels.GetOrAdd((id, known, tls is not null && takesTls(id)),
-                static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this)
-            : null;
+    /// <summary>
+    /// Returns the channel to a node, or null if its address is unknown. Every forwarded call goes through it, so this
+    /// is the only place that knows how calls travel between nodes.
+    /// </summary>
+    /// <param name="asLeaderOf">A group that the node must lead. A call is abandoned if it is replaced.</param>
+    public CallInvoker? ChannelTo(NodeId id, GroupId? asLeaderOf = null)
+    {
+        if (node.Map?.Find(id) is not { } descriptor
+            || ClientAddresses.Find(node, descriptor, authority: null) is not { Length: > 0 } address)
+            return null;
+        var channel = _channels.GetOrAdd((id, address, tls is not null && takesTls(id)),
+            static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this);
+        var leaderBefore = KnownLeader();
+        return channel.CreateCallInvoker().Intercept(new PeerCalls(id, IsLost, Timers));
+
+        NodeId KnownLeader() => asLeaderOf is { } group ? node.LeaderOf(group) : NodeId.None;
+
+        bool IsLost() => node.RoundTrips.Unresponsive.Contains(id)
+            || (KnownLeader() is var leader && leader != NodeId.None && leader != id && leader != leaderBefore);
+    }
 
     /// <summary>
     /// Returns a channel to a replica of the group, chosen round-robin. Returns null if this node must serve the
     /// request: it has a replica, the request was already forwarded, or no replica is known.
     /// </summary>
-    public GrpcChannel? ChannelToReplica(GroupId group, ServerCallContext context) =>
+    public CallInvoker? ChannelToReplica(GroupId group, ServerCallContext context) =>
         node.Follows(group) || IsForwarded(context) || node.Map?.Find(group) is null ? null : ChannelTo(
             node.NodeToAsk(group, NodeId.None, _turns.AddOrUpdate(group, 0, static (_, n) => (n + 1) & int.MaxValue)));
+
+    /// <summary>
+    /// Whether the error also holds for an earlier attempt with the same write id. The state machine would otherwise
+    /// have returned the stored result of that attempt.
+    /// </summary>
+    private static bool ProvesNoEffect(NodeError? error) => error is
+    {
+        Reason: not NodeErrorReason.ClusterVersionTooLow,
+        Code: NodeErrorCode.FailedPrecondition or NodeErrorCode.Fenced or NodeErrorCode.LockNotFound
+            or NodeErrorCode.NotColocated or NodeErrorCode.QuotaExceeded or NodeErrorCode.LeaseNotFound,
+    } or { Reason: NodeErrorReason.IdempotencyKeyReused };
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,

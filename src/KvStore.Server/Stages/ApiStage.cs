@@ -51,7 +51,6 @@ internal sealed class ApiStage : IAsyncDisposable
             _access = _opened.Add(
                 new NodeAccess(node, ranges, router, options, time, rateLimiter, audit, environment.WallClock));
             var calls = new CallRecorder(instruments.Slow, time);
-            _api = new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls, time);
             var load = _opened.Add(new LoadHistory(instruments.Operations, () => disk.Free(), time));
             var monitoring = Protocol.V1.Monitoring.BindService(new MonitoringService(_metrics.Reader, load));
             var diagnostics = new DiagnosticsService(environment.WallClock,
@@ -59,7 +58,10 @@ internal sealed class ApiStage : IAsyncDisposable
                 new TopReports(node, calls, new PrefixSizes(node, time), _access.Gate),
                 new SlowReports(node, instruments.Slow, instruments.Workers.SlowSyncs, _access.Gate, time));
             _web = ports.BuildClientHost(node, environment.Loggers, drainTimeout);
-            _api.MapTo(_web, [monitoring, Protocol.V1.Diagnostics.BindService(diagnostics)], _metrics.Reader, disk);
+            _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls,
+                [monitoring, Protocol.V1.Diagnostics.BindService(diagnostics)], disk, time,
+                _web.Lifetime.ApplicationStopping));
+            _api.MapTo(_web, _metrics.Reader);
             _healthPublisher = GrpcHealth.PublisherOf(_web.Services);
         }
         catch
@@ -117,6 +119,6 @@ internal sealed class ApiStage : IAsyncDisposable
         if (!_environment.Options.ConsoleEnabled) return null;
         var gate = _access.Gate;
         var policy = new ConsolePolicy(_environment.Options, () => !gate.LastUsers.IsEmpty);
-        return new ConsoleEndpoints(policy, new ConsoleSessions(_node, gate, policy), _api.Local);
+        return new ConsoleEndpoints(policy, new ConsoleSessions(_node, gate, policy), _api.Pipeline, _api.Nested);
     }
 }

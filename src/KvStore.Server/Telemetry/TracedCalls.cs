@@ -2,39 +2,29 @@ using System.Diagnostics;
 using Grpc.Core;
 using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
-using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// Counts the unary calls of a service, and records spans and durations for them if a listener is attached. Streams are
-/// not wrapped. <see cref="BatchTelemetry"/> records the operations of a session.
+/// Counts the native unary calls, and records spans and durations for them if a listener is attached.
+/// <see cref="BatchTelemetry"/> records the operations of a session.
 /// </summary>
-internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, KeyspaceNames keyspaces,
-    OperationCounts counts) : PassThroughBinder(builder)
+internal sealed class TracedCalls(KeyspaceNames keyspaces, OperationCounts counts) : PipelineStage(StageScope.Call)
 {
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, KeyspaceNames keyspaces,
-        OperationCounts counts)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
     {
-        var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new TracedCalls(builder, keyspaces, counts));
-        return builder.Build();
-    }
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler)
-    {
+        if (method.Api != ApiKind.Native || method.IsStream) return next;
         var operation = OperationOf(method);
         var durations = counts.Of(operation);
-        Builder.AddMethod(method,
-            (TRequest request, ServerCallContext context) =>
-                ServeAsync(operation, durations, handler!, request, context));
+        return call => ServeAsync(operation, durations, call, next);
     }
 
     /// <summary>Returns a method's operation name, such as <c>put</c> or <c>lock.acquire</c>.</summary>
-    private static string OperationOf(IMethod method)
+    private static string OperationOf(ApiMethod method)
     {
         var service = method.ServiceName[(method.ServiceName.LastIndexOf('.') + 1)..];
         var name = OperationTelemetry.NameOf(method.Name);
@@ -50,28 +40,28 @@ internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, Keysp
 
     private static ErrorCode ErrorOf(Exception failure) => failure switch
     {
-        RpcException e when e.Trailers.GetValueBytes(Errors.Trailer) is { } error => Error.Parser.ParseFrom(error).Code,
+        _ when Errors.Of(failure) is { } error => (ErrorCode)error.Code,
         RpcException e when Enum.TryParse<ErrorCode>(e.StatusCode.ToString(), out var code) => code,
         _ => ErrorCode.Internal,
     };
 
-    private async Task<TResponse> ServeAsync<TRequest, TResponse>(string operation, DurationHistogram durations,
-        UnaryServerMethod<TRequest, TResponse> handler, TRequest request, ServerCallContext context)
+    private async Task<TResponse?> ServeAsync<TRequest, TResponse>(string operation, DurationHistogram durations,
+        ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> next)
         where TRequest : class
         where TResponse : class
     {
         var telemetry = OperationTelemetry.IsOn
-            ? OperationTelemetry.Begin(operation, keyspaces.Of(request), CallerOf(context))
+            ? OperationTelemetry.Begin(operation, keyspaces.Of(call.Request!), CallerOf(call.Context))
             : (OperationTelemetry?)null;
         var begin = Stopwatch.GetTimestamp();
         try
         {
-            var response = await handler(request, context).ConfigureAwait(false);
+            var response = await next(call).ConfigureAwait(false);
             telemetry?.End(null);
             return response;
         }
         // Only the caller's cancellation aborts the HTTP request. An expired deadline does not.
-        catch (Exception) when (context.GetHttpContext().RequestAborted.IsCancellationRequested)
+        catch (Exception) when (call.Context.GetHttpContext().RequestAborted.IsCancellationRequested)
         {
             counts.Failed(operation, null);
             telemetry?.EndCancelled();

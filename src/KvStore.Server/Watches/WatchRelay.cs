@@ -1,6 +1,5 @@
 using System.Globalization;
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
@@ -22,7 +21,7 @@ internal static class WatchRelay
         context.RequestHeaders.GetValue(CallHeaders.WatchGroup) is not null;
 
     /// <summary>Returns the channel to relay to, or null if this node serves the stream.</summary>
-    public static GrpcChannel? TargetOf(ServerCallContext context, Router router)
+    public static CallInvoker? TargetOf(ServerCallContext context, Router router)
     {
         if (context.RequestHeaders.GetValue(CallHeaders.WatchGroup) is not { } text) return null;
         return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var group)
@@ -31,7 +30,7 @@ internal static class WatchRelay
                 new NodeError(NodeErrorCode.InvalidArgument, $"{CallHeaders.WatchGroup}: expected a group id"));
     }
 
-    public static async Task RunAsync(GrpcChannel target, IAsyncStreamReader<WatchRequest> requests,
+    public static async Task RunAsync(CallInvoker target, IAsyncStreamReader<WatchRequest> requests,
         IServerStreamWriter<WatchResponse> responses, ServerCallContext context, CancellationTokenSource ended)
     {
         using var call =

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Grpc.Core;
-using KvStore.Server.Grpc;
 using KvStore.Server.Http;
+using KvStore.Server.Pipeline;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -9,8 +9,7 @@ namespace KvStore.Server.WebConsole;
 /// <summary>
 /// Serves the web console on the HTTP port: its files, and a JSON API under /console/api/ that only the console uses.
 /// </summary>
-internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions,
-    InProcessServiceRegistry services)
+internal sealed class ConsoleEndpoints
 {
     private const string ApiPath = "/console/api/";
     /// <summary>
@@ -61,7 +60,26 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
             r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key), Json.Int64)),
     };
 
+    private readonly ConsolePolicy _policy;
+    private readonly ConsoleSessions _sessions;
+    private readonly NestedCalls _services;
+    private readonly Dictionary<string, Func<RouteContext, RouteContext, Task>> _routes;
+
+    public ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions, RequestPipeline pipeline,
+        NestedCalls services)
+    {
+        (_policy, _sessions, _services) = (policy, sessions, services);
+        _routes = Api.ToDictionary(call => call.Key, call => pipeline.ForRoute<RouteContext>(
+            ApiMethod.Route(ApiKind.Console, ApiPath + call.Key, isStream: call.Key == "follow") with
+            {
+                AccessesKeys = call.Value.Needs != ConsoleAccessLevel.Nothing,
+            },
+            context => ServeCallAsync(context.GetHttpContext(), context.Token, call.Value)));
+    }
+
     private enum ConsoleAccessLevel { Nothing, Keys, Writes }
+
+    public static IEnumerable<string> Paths => Api.Keys.Select(name => ApiPath + name);
 
     private static ConsoleJson Json => ConsoleJson.Default;
 
@@ -76,7 +94,7 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         try
         {
-            policy.CheckHost(http.Request);
+            _policy.CheckHost(http.Request);
             await (ConsoleAssets.Find(path) is { } asset
                 ? ConsoleAssets.SendAsync(http.Response, asset) : ServeApiAsync(http, path[ApiPath.Length..]))
                 .ConfigureAwait(false);
@@ -90,26 +108,33 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         }
     }
 
-    private async Task ServeApiAsync(HttpContext http, string name)
+    private Task ServeApiAsync(HttpContext http, string name)
     {
         ConsolePolicy.CheckOrigin(http.Request);
-        if (!Api.TryGetValue(name, out var call))
+        if (!_routes.TryGetValue(name, out var route))
             throw new ConsoleRefusedException(StatusCodes.Status404NotFound, "The console has no such call.");
+        var context = new RouteContext(http, ApiPath + name, _sessions.TokenOf(http));
+        return route(context, context);
+    }
+
+    private async Task ServeCallAsync(HttpContext http, string? token,
+        (ConsoleAccessLevel Needs, Func<ConsoleRequest, Task> Serve) call)
+    {
         var refusal = call.Needs switch
         {
             ConsoleAccessLevel.Nothing => null,
-            ConsoleAccessLevel.Keys => policy.WhyKeysAreHidden(http),
-            _ => policy.WhyReadOnly(http),
+            ConsoleAccessLevel.Keys => _policy.WhyKeysAreHidden(http),
+            _ => _policy.WhyReadOnly(http),
         };
         if (refusal is not null) throw ConsolePolicy.Forbidden(refusal);
-        var calls = new ConsoleCalls(services.For(http, sessions.TokenOf(http)));
-        if (call.Needs == ConsoleAccessLevel.Writes) await sessions.RequireUserAsync(calls).ConfigureAwait(false);
+        var calls = new ConsoleCalls(_services.For(http, token));
+        if (call.Needs == ConsoleAccessLevel.Writes) await _sessions.RequireUserAsync(calls).ConfigureAwait(false);
         var body = await RequestBody
             .ReadAsync(http, call.Needs == ConsoleAccessLevel.Writes ? WriteBytesMax : ReadBytesMax)
             .ConfigureAwait(false);
         var query = JsonSerializer.Deserialize(RequestBody.WithoutByteOrderMark(body).Span, Json.ConsoleQuery)
             ?? throw new JsonException("Expected an object.");
-        await call.Serve(new ConsoleRequest(http, query, calls, sessions)).ConfigureAwait(false);
+        await call.Serve(new ConsoleRequest(http, query, calls, _sessions)).ConfigureAwait(false);
     }
 
     private static async Task<KeyPage> ListKeysAsync(ConsoleRequest request) => await request.Keys.ListAsync(

@@ -4,10 +4,10 @@ using KvStore.Node.Time;
 using KvStore.Server;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
-using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
-using KvStore.Server.Routes;
+using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
+using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -17,21 +17,23 @@ namespace KvStore.Metamorphic.Stack;
 /// <summary>The real services of a node's client port. Their messages are bytes, as on the wire.</summary>
 internal sealed class NodeServer : ServiceBinderBase, IDisposable
 {
-    private readonly InProcessServiceRegistry _handlers = new();
+    private readonly NestedCalls _handlers = new();
     private readonly CancellationTokenSource _stopped = new();
     private readonly Router _router;
     private readonly NodeAccess _access;
+    private readonly ClientApi _api;
 
     public NodeServer(KvNode node, ITimeSource clock, VirtualTime time)
     {
         var (options, ranges) = (new KvStoreServerOptions(), new RangeResolver(node));
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time };
         _access = new NodeAccess(node, ranges, _router, options, clock, new UserRateLimiter(clock), audit: null, time);
-        var api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
-            new CallRecorder(new SlowCalls(NullLogger.Instance), clock), clock);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);
-        foreach (var service in api.Create(reports: [], disk, CancellationToken.None).Services)
-            service.BindService(this);
+        _api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
+            new CallRecorder(new SlowCalls(NullLogger.Instance), clock), reports: [], disk, clock,
+            CancellationToken.None);
+        _api.NativeServices.BindService(this);
+        _api.EtcdServices.BindService(this);
         Stopped = _stopped.Token;
         Invoker = _handlers.For(new DefaultHttpContext { RequestAborted = Stopped }, token: null);
     }
@@ -43,20 +45,20 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler) =>
-        _handlers.AddMethod(Wire.Raw(method), async (byte[] request, ServerCallContext context) =>
+        _handlers.Add<UnaryServerMethod<byte[], byte[]>>(method, async (request, context) =>
             method.ResponseMarshaller.Encode(await handler!(method.RequestMarshaller.Decode(request), context)));
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _handlers.AddMethod(Wire.Raw(method),
-            (byte[] request, IServerStreamWriter<byte[]> responses, ServerCallContext context) =>
+        _handlers.Add<ServerStreamingServerMethod<byte[], byte[]>>(method,
+            (request, responses, context) =>
                 handler!(method.RequestMarshaller.Decode(request),
                     new EncodingWriter<TResponse>(responses, method.ResponseMarshaller), context));
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _handlers.AddMethod(Wire.Raw(method),
-            (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> responses, ServerCallContext context) =>
+        _handlers.Add<DuplexStreamingServerMethod<byte[], byte[]>>(method,
+            (requests, responses, context) =>
                 handler!(new DecodingReader<TRequest>(requests, method.RequestMarshaller, static read => read),
                     new EncodingWriter<TResponse>(responses, method.ResponseMarshaller), context));
 
@@ -64,6 +66,7 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
     public void Dispose()
     {
         _stopped.Cancel();
+        _api.Dispose();
         _access.Dispose();
         _router.Dispose();
     }

@@ -163,7 +163,7 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
             () => new Kv.KvClient(channel).LoadAsync(LoadOf("loaded/3")).ResponseAsync);
         await old.DisposeAsync();
         Assert.Contains("a load requires version 4", refusal.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal(ErrorReason.ClusterVersionTooLow, KvStore.Server.Etcd.EtcdErrors.NativeOf(refusal)!.Reason);
+        Assert.Equal(KvStore.Node.NodeErrorReason.ClusterVersionTooLow, Requests.Errors.Of(refusal)!.Reason);
     }
 
     private static LoadRequest LoadOf(params string[] keys) =>

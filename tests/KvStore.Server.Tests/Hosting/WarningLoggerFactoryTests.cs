@@ -5,6 +5,7 @@ using Grpc.Net.Client;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
 using KvStore.Server.Hosting;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Tests.EndToEnd;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -52,7 +53,9 @@ public sealed class WarningLoggerFactoryTests
             kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = HttpProtocols.Http2));
         await using var web = builder.Build();
         var service = new LateWriter();
-        web.MapGrpcService(new OpenStreams().Count(Watch.BindService(service)));
+        var table = new ServiceTable(new RequestPipeline(new OpenStreams()), ApiKind.Native);
+        table.Add(Watch.BindService(service));
+        web.MapGrpcService(table.Build());
         // A client would cancel the call at its deadline, so only the server is given one.
         web.Use((http, next) =>
         {

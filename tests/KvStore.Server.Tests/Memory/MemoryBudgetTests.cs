@@ -4,6 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Http;
 using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Session;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -51,8 +52,9 @@ public sealed class MemoryBudgetTests : ITimeSource
         Assert.True(other.Response.TryHold(4 * Mebibyte));
         var http = new DefaultHttpContext();
         http.Features.Set(new CallMemory(_budget, http, isGrpc: false));
-        var backend = new HttpBackend(null!, null!, null!, null!, null!, null!, CancellationToken.None);
-        using var call = new HttpCall(http, new RequestTarget(RequestTarget.Root), backend, 0);
+        var backend = new HttpBackend(null!, null!, null!, null!, null!, CancellationToken.None);
+        using var call = new HttpCall(http, new RouteContext(http, "watch", token: null),
+            new RequestTarget(RequestTarget.Root), backend, 0);
         var isSerialized = false;
 
         var sending = EventStream.SendAsync(call, "change", null, _ => isSerialized = true, Mebibyte);

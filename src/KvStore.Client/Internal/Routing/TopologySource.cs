@@ -57,12 +57,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>
     /// Whether a node refused a request only because it has not yet seen a cluster upgrade that another node has
-    /// already reported. That is the case if the refusal has a retry delay and the client knows that the cluster
-    /// supports key TTLs. Nodes add the delay only for features that the client checks before it uses them. The refusal
-    /// does not name its feature, so key TTLs, the oldest such feature, represent all of them.
+    /// already reported.
     /// </summary>
-    public bool IsFromOutdatedMap(Failure failure) =>
-        failure.IsVersionRefusal && failure.RetryAfter > TimeSpan.Zero && Supports(ClusterFeature.KeyTtl);
+    public bool IsFromOutdatedMap(Failure failure) => failure.RequiredClusterVersion <= ClusterVersion;
 
     /// <summary>
     /// Whether the client has finished requesting the map from other nodes besides its first endpoint. Until then, all

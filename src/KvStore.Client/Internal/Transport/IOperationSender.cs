@@ -5,7 +5,7 @@ internal interface IOperationSender
 {
     /// <summary>
     /// Queues an operation and takes ownership of it. The operation must have a route, and a write must also have a
-    /// session.
+    /// session if the client uses sessions.
     /// </summary>
     void Enqueue(Operation operation);
 

@@ -8,20 +8,21 @@ namespace KvStore.Client.Internal.Transport;
 /// <summary>The gRPC channel to one node, with its senders, watch streams and health state. Thread-safe.</summary>
 internal sealed class NodeConnection
 {
-    private readonly ChannelBase _channel;
+    private readonly IDisposable? _channel;
     private readonly Backoff _backoff;
     private readonly Lock _gate = new();
     private int _failures;
     private long _backoffUntil;
     private Failure? _lastFailure;
 
-    public NodeConnection(string address, ChannelBase channel, Reachability reachability, Backoff backoff,
-        KvTransport transport, Dispatcher dispatcher)
+    /// <param name="channel">Is disposed with the connection.</param>
+    public NodeConnection(string address, CallInvoker invoker, IDisposable? channel, Reachability reachability,
+        Backoff backoff, KvTransport transport, Dispatcher dispatcher)
     {
         Address = address;
         _channel = channel;
         _backoff = backoff;
-        Invoker = channel.CreateCallInvoker();
+        Invoker = invoker;
         Kv = new Kv.KvClient(Invoker);
         Cluster = new Cluster.ClusterClient(Invoker);
         Reachability = reachability;
@@ -92,6 +93,6 @@ internal sealed class NodeConnection
     {
         Sender.Close();
         Watches.Close();
-        (_channel as IDisposable)?.Dispose();
+        _channel?.Dispose();
     }
 }

@@ -2,7 +2,6 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal.Routing;
-using KvStore.Client.Internal.Sessions;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 
@@ -194,15 +193,11 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     private static Fence? FenceOf(Operation o) =>
         o.FenceLock is null ? null : new Fence { Lock = Encoding.UTF8.GetString(o.FenceLock), Token = o.FenceToken };
 
-    private static WriteId IdOf(Operation o)
+    private static WriteId? IdOf(Operation o) => o.Session is not { } session ? null : new WriteId
     {
-        ClientSession session = o.Session!;
-        return new WriteId
-        {
-            SessionGroup = session.Group, SessionIndex = session.Index, Sequence = o.Sequence,
-            LowestAwaited = session.LowestAwaited,
-        };
-    }
+        SessionGroup = session.Group, SessionIndex = session.Index, Sequence = o.Sequence,
+        LowestAwaited = session.LowestAwaited,
+    };
 
     private static KvEntry? EntryOf(KeyValue? kv, ReadOnlyMemory<byte> key) =>
         kv is null ? null : KvEntry.From(kv) with { Key = new KvBytes(key) };

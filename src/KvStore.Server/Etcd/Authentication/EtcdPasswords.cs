@@ -3,14 +3,14 @@ using KvStore.Etcd;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Authentication;
 
 /// <summary>Hashes and checks the passwords that arrive through the etcd API, on the node that was called.</summary>
 internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTokens tokens,
-    InProcessServiceRegistry native,
+    NestedCalls native,
     int bcryptCost)
 {
     private static readonly NodeError Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password");
@@ -62,7 +62,7 @@ internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTo
             }
         }
         if (users.IsEmpty) throw EtcdError.AuthenticationNotEnabled.ToException();
-        var signIn = native.Unary<Native.SignInRequest, Native.SignInResponse>("kvstore.v1.Users", "SignIn");
+        var signIn = native.Unary<Native.SignInRequest, Native.SignInResponse>();
         try
         {
             var signedIn = await signIn(new() { Name = name, Password = password }, context).ConfigureAwait(false);

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using KvStore.Etcd.Json;
-using KvStore.Server.Grpc;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -15,10 +14,10 @@ internal sealed class GatewayMethods : ServiceBinderBase
     private readonly Dictionary<string, RequestDelegate> _handlers = [];
     private readonly GatewayAdmission _admission;
 
-    public GatewayMethods(IEnumerable<ServerServiceDefinition> services, GatewayAdmission admission)
+    public GatewayMethods(ServerServiceDefinition services, GatewayAdmission admission)
     {
         _admission = admission;
-        foreach (var service in services) service.BindService(this);
+        services.BindService(this);
     }
 
     public RequestDelegate this[string method] => _handlers[method];
@@ -88,7 +87,6 @@ internal sealed class GatewayMethods : ServiceBinderBase
         Status? error = null;
         try
         {
-            ConnectionStreamLimiter.Admit(http);
             await run(responses).ConfigureAwait(false);
         }
         catch (RpcException e)

@@ -3,8 +3,8 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
-using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
 using KvStore.StateMachine.Commands;
 using Native = KvStore.Protocol.V1;
 
@@ -12,10 +12,9 @@ namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
-internal sealed class EtcdKvService(InProcessServiceRegistry native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
+internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
     LeasedPutAuthorizer leasedPuts, int requestBytesMax) : KV.KVBase
 {
-    private const string Service = "kvstore.v1.Kv";
     /// <summary>
     /// The memory that a write reserves in advance if it returns the keys of an interval. The maximum is reserved,
     /// because a write, unlike a read, cannot be repeated once the size of its result is known.
@@ -24,15 +23,15 @@ internal sealed class EtcdKvService(InProcessServiceRegistry native, EtcdKeyspac
 
     private readonly EtcdRanges _ranges = new(native, headers);
     private readonly UnaryServerMethod<Native.PutRequest, Native.PutResponse> _put =
-        native.Unary<Native.PutRequest, Native.PutResponse>(Service, "Put");
+        native.Unary<Native.PutRequest, Native.PutResponse>();
     private readonly UnaryServerMethod<Native.DeleteRequest, Native.DeleteResponse> _delete =
-        native.Unary<Native.DeleteRequest, Native.DeleteResponse>(Service, "Delete");
+        native.Unary<Native.DeleteRequest, Native.DeleteResponse>();
     private readonly UnaryServerMethod<Native.TransactionRequest, Native.TransactionResponse> _transaction =
-        native.Unary<Native.TransactionRequest, Native.TransactionResponse>(Service, "Transaction");
+        native.Unary<Native.TransactionRequest, Native.TransactionResponse>();
     private readonly UnaryServerMethod<Native.CompactRequest, Native.CompactResponse> _compact =
-        native.Unary<Native.CompactRequest, Native.CompactResponse>(Service, "Compact");
+        native.Unary<Native.CompactRequest, Native.CompactResponse>();
     private readonly UnaryServerMethod<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse> _history =
-        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>(Service, "DescribeHistory");
+        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>();
 
     public override Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)
     {

@@ -1,14 +1,16 @@
 using Grpc.Core;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
-using KvStore.Server.Grpc;
+using KvStore.Node;
 using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Serves etcd's Range with a native get, or with the pages of a native scan at one revision.</summary>
-internal sealed class EtcdRanges(InProcessServiceRegistry native, EtcdHeaders headers)
+internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
 {
     /// <summary>
     /// The memory overhead that is counted for each key-value entry of a response. The entry's .NET objects really take
@@ -22,9 +24,9 @@ internal sealed class EtcdRanges(InProcessServiceRegistry native, EtcdHeaders he
     private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
 
     private readonly UnaryServerMethod<Native.GetRequest, Native.GetResponse> _get =
-        native.Unary<Native.GetRequest, Native.GetResponse>("kvstore.v1.Kv", "Get");
+        native.Unary<Native.GetRequest, Native.GetResponse>();
     private readonly UnaryServerMethod<Native.ScanRequest, Native.ScanResponse> _scan =
-        native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan");
+        native.Unary<Native.ScanRequest, Native.ScanResponse>();
 
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
     public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
@@ -63,7 +65,7 @@ internal sealed class EtcdRanges(InProcessServiceRegistry native, EtcdHeaders he
     }
 
     public static bool IsCompacted(RpcException error) =>
-        EtcdErrors.NativeOf(error)?.Code == Native.ErrorCode.Compacted;
+        Errors.Of(error)?.Code == NodeErrorCode.Compacted;
 
     public async Task<RangeResponse> GetAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context)
     {

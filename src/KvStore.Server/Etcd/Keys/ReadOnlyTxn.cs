@@ -2,7 +2,9 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
+using KvStore.Node;
 using KvStore.Server.Memory;
+using KvStore.Server.Requests;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
@@ -70,7 +72,7 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, ResponseSizeTracker size, E
         {
             return await ranges.ReadAsync(keyspace, pinned, size, context).ConfigureAwait(false);
         }
-        catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.FutureRevision)
+        catch (RpcException e) when (Errors.Of(e)?.Code == NodeErrorCode.FutureRevision)
         {
             // The revision came from another node, and this replica has not applied it yet. Repeat the read as a
             // linearizable one.

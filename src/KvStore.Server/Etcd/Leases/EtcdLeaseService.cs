@@ -2,17 +2,17 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Leases;
 
 /// <summary>Implements etcdserverpb.Lease with native leases that belong to the call's keyspace.</summary>
-internal sealed class EtcdLeaseService(InProcessServiceRegistry native, EtcdKeyspaces keyspaces,
+internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspaces,
     EtcdRevisions revisions,
     EtcdHeaders headers) : Lease.LeaseBase
 {
-    private const string Service = "kvstore.v1.Lease";
     /// <summary>
     /// The shortest lease TTL. It equals etcd's minimum TTL when etcd uses its default election timeout.
     /// </summary>
@@ -20,15 +20,15 @@ internal sealed class EtcdLeaseService(InProcessServiceRegistry native, EtcdKeys
     private const long TtlSecondsMax = 9_000_000_000;
 
     private readonly UnaryServerMethod<Native.LeaseGrantRequest, Native.LeaseGrantResponse> _grant =
-        native.Unary<Native.LeaseGrantRequest, Native.LeaseGrantResponse>(Service, "Grant");
+        native.Unary<Native.LeaseGrantRequest, Native.LeaseGrantResponse>();
     private readonly UnaryServerMethod<Native.LeaseRevokeRequest, Native.LeaseRevokeResponse> _revoke =
-        native.Unary<Native.LeaseRevokeRequest, Native.LeaseRevokeResponse>(Service, "Revoke");
+        native.Unary<Native.LeaseRevokeRequest, Native.LeaseRevokeResponse>();
     private readonly UnaryServerMethod<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse> _timeToLive =
-        native.Unary<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse>(Service, "TimeToLive");
+        native.Unary<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse>();
     private readonly UnaryServerMethod<Native.LeaseListRequest, Native.LeaseListResponse> _list =
-        native.Unary<Native.LeaseListRequest, Native.LeaseListResponse>(Service, "List");
+        native.Unary<Native.LeaseListRequest, Native.LeaseListResponse>();
     private readonly UnaryServerMethod<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse> _history =
-        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>("kvstore.v1.Kv", "DescribeHistory");
+        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>();
     private readonly NativeLeaseRenewals _renewals = new(native);
 
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
@@ -122,7 +122,7 @@ internal sealed class EtcdLeaseService(InProcessServiceRegistry native, EtcdKeys
                 new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID, Keys = request.Keys, AllKeys = true },
                 context).ConfigureAwait(false);
         }
-        catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.LeaseNotFound)
+        catch (RpcException e) when (Errors.Of(e)?.Code == NodeErrorCode.LeaseNotFound)
         {
             return null;
         }

@@ -1,15 +1,15 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd.Leases;
 
 /// <summary>Renews leases by giving the native keep-alive handler a stream of one request.</summary>
-internal sealed class NativeLeaseRenewals(InProcessServiceRegistry native)
+internal sealed class NativeLeaseRenewals(NestedCalls native)
 {
     private readonly DuplexStreamingServerMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse> _keepAlive =
-        native.Duplex<LeaseKeepAliveRequest, LeaseKeepAliveResponse>("kvstore.v1.Lease", "KeepAlive");
+        native.Duplex<LeaseKeepAliveRequest, LeaseKeepAliveResponse>();
 
     /// <summary>Returns the leases that were renewed. The others do not exist.</summary>
     /// <exception cref="NodeException">A lease could not be renewed, or the caller may not renew it.</exception>

@@ -1,12 +1,12 @@
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>Runs single watches through the etcd Watch service, on behalf of a caller.</summary>
-internal sealed class KeyWatches(InProcessServiceRegistry etcd)
+internal sealed class KeyWatches(NestedCalls etcd)
 {
     /// <summary>
     /// Passes events to <paramref name="isLast"/> until it returns true. The method also returns if the events have
@@ -17,7 +17,7 @@ internal sealed class KeyWatches(InProcessServiceRegistry etcd)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var stream = new SingleWatchStream(watch, isLast);
-        var running = etcd.Duplex<WatchRequest, WatchResponse>("etcdserverpb.Watch", "Watch")(
+        var running = etcd.Duplex<WatchRequest, WatchResponse>()(
             stream, stream, new NestedCallContext(context, context.Deadline, stop.Token));
         if (await Task.WhenAny(stream.Finished, running).ConfigureAwait(false) == running)
         {
@@ -30,10 +30,11 @@ internal sealed class KeyWatches(InProcessServiceRegistry etcd)
         await stop.CancelAsync().ConfigureAwait(false);
         // The watch has served its purpose, so the error of its cancellation is of no interest.
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (await stream.Finished.ConfigureAwait(false) is { } refusal)
-            throw refusal.Contains(EtcdError.PermissionDenied.Status.Detail, StringComparison.Ordinal)
-                ? EtcdError.PermissionDenied.ToException()
-                : new RpcException(new Status(StatusCode.Unavailable, refusal));
+        if (await stream.Finished.ConfigureAwait(false) is not { } refusal) return;
+        // A cancelled watch has no error code. If the caller has lost its permission, this read reports that.
+        await etcd.Unary<RangeRequest, RangeResponse>()(
+            new() { Key = watch.Key, RangeEnd = watch.RangeEnd, CountOnly = true }, context).ConfigureAwait(false);
+        throw new RpcException(new Status(StatusCode.Unavailable, refusal));
     }
 
     private sealed class SingleWatchStream(WatchCreateRequest watch, Func<ResponseHeader, Event, Task<bool>> isLast)

@@ -5,7 +5,7 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using static KvStore.Etcd.V3.Compare.Types;
 using static KvStore.Etcd.V3.RangeRequest.Types;
 
@@ -17,7 +17,7 @@ namespace KvStore.Server.Etcd.Locking;
 /// the same keys, so their locks and these are mutually exclusive. All access goes through the etcd services with the
 /// caller's identity.
 /// </summary>
-internal sealed class LockWaiterQueues(InProcessServiceRegistry etcd, KeyWatches watches)
+internal sealed class LockWaiterQueues(NestedCalls etcd, KeyWatches watches)
 {
     private const long DefaultLeaseSeconds = 60;
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
@@ -80,7 +80,7 @@ internal sealed class LockWaiterQueues(InProcessServiceRegistry etcd, KeyWatches
     }, context);
 
     public Task<DeleteRangeResponse> DeleteAsync(ByteString key, ServerCallContext context) =>
-        etcd.Unary<DeleteRangeRequest, DeleteRangeResponse>("etcdserverpb.KV", "DeleteRange")(
+        etcd.Unary<DeleteRangeRequest, DeleteRangeResponse>()(
             new DeleteRangeRequest { Key = key }, context);
 
     /// <summary>Returns the interval of all claims of a queue.</summary>
@@ -151,14 +151,14 @@ internal sealed class LockWaiterQueues(InProcessServiceRegistry etcd, KeyWatches
     }
 
     private async Task<long> GrantAsync(ServerCallContext context) =>
-        (await etcd.Unary<LeaseGrantRequest, LeaseGrantResponse>("etcdserverpb.Lease", "LeaseGrant")(
+        (await etcd.Unary<LeaseGrantRequest, LeaseGrantResponse>()(
             new LeaseGrantRequest { TTL = DefaultLeaseSeconds }, context).ConfigureAwait(false)).ID;
 
     private Task<TxnResponse> TxnAsync(TxnRequest request, ServerCallContext context) =>
-        etcd.Unary<TxnRequest, TxnResponse>("etcdserverpb.KV", "Txn")(request, context);
+        etcd.Unary<TxnRequest, TxnResponse>()(request, context);
 
     private Task<RangeResponse> RangeAsync(RangeRequest request, ServerCallContext context) =>
-        etcd.Unary<RangeRequest, RangeResponse>("etcdserverpb.KV", "Range")(request, context);
+        etcd.Unary<RangeRequest, RangeResponse>()(request, context);
 
     private static RangeRequest Oldest(ByteString name)
     {

@@ -13,8 +13,9 @@ internal sealed class CallMetrics
 
     public ClientRequestCounts Requests { get; } = new();
 
-    public MethodCounts Add(IMethod method)
+    public MethodCounts Of(IMethod method)
     {
+        if (_methods.Find(each => each.Method.FullName == method.FullName) is { } known) return known;
         _methods.Add(new MethodCounts(method));
         return _methods[^1];
     }

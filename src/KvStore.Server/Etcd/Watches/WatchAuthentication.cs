@@ -2,7 +2,7 @@ using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Access;
-using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd.Watches;
 
@@ -11,21 +11,22 @@ namespace KvStore.Server.Etcd.Watches;
 /// in again after a refused watch, but close their watches permanently if the stream fails. The streams of other
 /// callers go to the regular watch service.
 /// </summary>
-internal sealed class WatchAuthentication(InProcessServiceRegistry etcd, AccessGate gate, EtcdKeyspaces keyspaces,
-    EtcdHeaders headers)
-    : Watch.WatchBase
+internal sealed class WatchAuthentication(AccessGate gate, EtcdKeyspaces keyspaces, EtcdHeaders headers)
+    : PipelineStage(StageScope.Request)
 {
-    private readonly DuplexStreamingServerMethod<WatchRequest, WatchResponse> _watch =
-        etcd.Duplex<WatchRequest, WatchResponse>("etcdserverpb.Watch", "Watch");
-
-    public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream,
-        IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => typeof(TRequest) != typeof(WatchRequest) ? next : async call =>
     {
-        if (await RefusalAsync(context).ConfigureAwait(false) is not { } reason)
-        {
-            await _watch(requestStream, responseStream, context).ConfigureAwait(false);
-            return;
-        }
+        if (await RefusalAsync(call.Context).ConfigureAwait(false) is not { } reason)
+            return await next(call).ConfigureAwait(false);
+        await RefuseAllAsync((IAsyncStreamReader<WatchRequest>)call.Requests!,
+            (IServerStreamWriter<WatchResponse>)call.Responses!, reason, call.Context).ConfigureAwait(false);
+        return null;
+    };
+
+    private async Task RefuseAllAsync(IAsyncStreamReader<WatchRequest> requestStream,
+        IServerStreamWriter<WatchResponse> responseStream, string reason, ServerCallContext context)
+    {
         var refusal = new WatchResponse
         {
             Header = headers.Of(keyspaces.Of(context), revision: 0), WatchId = EtcdWatchStream.NoWatch, Created = true,

@@ -14,8 +14,7 @@ internal static class ClusterEndpoints
 {
     public static async Task ListNodesAsync(HttpCall call)
     {
-        var map = await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>("/kvstore.v1.Cluster/GetMap", new())
-            .ConfigureAwait(false);
+        var map = await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>(new()).ConfigureAwait(false);
         var serving = map.Nodes.Where(
             node => node is { State: NodeState.Active or NodeState.Draining, ClientAddress.Length: > 0 });
         await call.SendJsonAsync(json =>
@@ -46,8 +45,7 @@ internal static class ClusterEndpoints
             },
         }).ConfigureAwait(false);
         request.RequestId = RequestIdOf(call, request.Name);
-        await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(
-            "/kvstore.v1.Keyspaces/Create", request).ConfigureAwait(false);
+        await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(request).ConfigureAwait(false);
         call.SendNoContent();
     }
 
@@ -56,7 +54,7 @@ internal static class ClusterEndpoints
         var request = await call.ReadJsonAsync(_ => new DropKeyspaceRequest { Name = call.Target.Keyspace })
             .ConfigureAwait(false);
         request.RequestId = RequestIdOf(call, request.Name);
-        while (await call.CallAsync<DropKeyspaceRequest, DropKeyspaceResponse>("/kvstore.v1.Keyspaces/Drop", request)
+        while (await call.CallAsync<DropKeyspaceRequest, DropKeyspaceResponse>(request)
             .ConfigureAwait(false) is { Done: false } progress)
         {
             call.Ended.ThrowIfCancellationRequested();

@@ -19,8 +19,7 @@ internal static class KeyEndpoints
             Keyspace = target.Keyspace, Key = KeyOf(call), Consistency = target.ReadConsistency(),
             MaxStalenessMs = target.ReadMaxStaleness(), Revision = target.Number("revision") ?? 0,
         };
-        var response = await call.CallAsync<GetRequest, GetResponse>("/kvstore.v1.Kv/Get", request)
-            .ConfigureAwait(false);
+        var response = await call.CallAsync<GetRequest, GetResponse>(request).ConfigureAwait(false);
         if (response.Kv is not { } entry)
         {
             // A missing key is a common result, so it is reported without the cost of an exception.
@@ -64,7 +63,7 @@ internal static class KeyEndpoints
         {
             put.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
             var response =
-                await call.CallAsync<PutRequest, PutResponse>("/kvstore.v1.Kv/Put", put).ConfigureAwait(false);
+                await call.CallAsync<PutRequest, PutResponse>(put).ConfigureAwait(false);
             SetTag(call, response.Revision);
         }
         call.SendNoContent();

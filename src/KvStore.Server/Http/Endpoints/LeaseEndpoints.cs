@@ -20,8 +20,7 @@ internal static class LeaseEndpoints
                 (grant.Keyspace, grant.NearKey) = ("system", UnsafeByteOperations.UnsafeWrap(LockKeys.KeyOf(name)));
             return grant;
         }).ConfigureAwait(false);
-        var response = await call.CallAsync<LeaseGrantRequest, LeaseGrantResponse>("/kvstore.v1.Lease/Grant", request)
-            .ConfigureAwait(false);
+        var response = await call.CallAsync<LeaseGrantRequest, LeaseGrantResponse>(request).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteLease(response.Lease);
@@ -32,7 +31,7 @@ internal static class LeaseEndpoints
     public static async Task DescribeAsync(HttpCall call)
     {
         var response = await call.CallAsync<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
-            "/kvstore.v1.Lease/TimeToLive", new() { Lease = LeaseOf(call) }).ConfigureAwait(false);
+            new() { Lease = LeaseOf(call) }).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteLease(response.Lease);
@@ -58,8 +57,8 @@ internal static class LeaseEndpoints
     {
         try
         {
-            await call.CallAsync<LeaseRevokeRequest, LeaseRevokeResponse>(
-                "/kvstore.v1.Lease/Revoke", new() { Lease = lease }).ConfigureAwait(false);
+            await call.CallAsync<LeaseRevokeRequest, LeaseRevokeResponse>(new() { Lease = lease })
+                .ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.NotFound)
         {

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Http.Json;
+using LockClient = KvStore.Protocol.V1.Locking.Lock.LockClient;
 
 namespace KvStore.Server.Http.Endpoints;
 
@@ -14,7 +15,20 @@ internal static class LockEndpoints
 
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(5);
 
-    public static async Task ClaimAsync(HttpCall call, string method)
+    public static Task AcquireAsync(HttpCall call) =>
+        ClaimAsync(call, request => new LockClient(call.Connect()).AcquireAsync(request));
+
+    public static Task CampaignAsync(HttpCall call) =>
+        ClaimAsync(call, request => new Election.ElectionClient(call.Connect()).CampaignAsync(request));
+
+    public static Task ReleaseAsync(HttpCall call) =>
+        ReleaseAsync(call, request => new LockClient(call.Connect()).ReleaseAsync(request));
+
+    public static Task ResignAsync(HttpCall call) =>
+        ReleaseAsync(call, request => new Election.ElectionClient(call.Connect()).ResignAsync(request));
+
+    private static async Task ClaimAsync(HttpCall call,
+        Func<AcquireLockRequest, AsyncUnaryCall<AcquireLockResponse>> send)
     {
         var request = await call.ReadJsonAsync(json => new AcquireLockRequest
         {
@@ -23,8 +37,7 @@ internal static class LockEndpoints
             WaitMs = (uint)(json.Number("waitMs", WaitMillisecondsMax) ?? 0),
             WaitEnd = json.Flag("stayQueued") == true ? WaitEnd.KeepPlace : WaitEnd.Withdraw,
         }).ConfigureAwait(false);
-        var response = await call.CallAsync<AcquireLockRequest, AcquireLockResponse>(method, request)
-            .ConfigureAwait(false);
+        var response = await send(request).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteBoolean("acquired", response.Acquired);
@@ -32,19 +45,19 @@ internal static class LockEndpoints
         }).ConfigureAwait(false);
     }
 
-    public static async Task ReleaseAsync(HttpCall call, string method)
+    private static async Task ReleaseAsync(HttpCall call,
+        Func<ReleaseLockRequest, AsyncUnaryCall<ReleaseLockResponse>> send)
     {
         var request = await call.ReadJsonAsync(
             json => new ReleaseLockRequest { Name = call.Target.Name, Token = TokenOf(json) }).ConfigureAwait(false);
-        var response = await call.CallAsync<ReleaseLockRequest, ReleaseLockResponse>(method, request)
-            .ConfigureAwait(false);
+        var response = await send(request).ConfigureAwait(false);
         await call.SendJsonAsync(json => json.WriteBoolean("released", response.Released)).ConfigureAwait(false);
     }
 
     public static async Task DescribeAsync(HttpCall call)
     {
         var state = await call.CallAsync<DescribeLockRequest, DescribeLockResponse>(
-            "/kvstore.v1.Lock/Describe", new() { Name = call.Target.Name, WaitingLimit = 1 }).ConfigureAwait(false);
+            new() { Name = call.Target.Name, WaitingLimit = 1 }).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             if (state.Holder is { } holder) WriteHolder(json, "holder", state.Token, holder.Lease, holder.Value);
@@ -59,21 +72,20 @@ internal static class LockEndpoints
             Name = call.Target.Name, Token = TokenOf(json), Value = json.Bytes("value") ?? throw json.Missing("value"),
             Number = json.Number("number") ?? 0,
         }).ConfigureAwait(false);
-        await call.CallAsync<ProclaimRequest, ProclaimResponse>("/kvstore.v1.Election/Proclaim", request)
-            .ConfigureAwait(false);
+        await call.CallAsync<ProclaimRequest, ProclaimResponse>(request).ConfigureAwait(false);
         call.SendNoContent();
     }
 
     public static async Task GetLeaderAsync(HttpCall call)
     {
-        var leader = await call.CallAsync<LeaderRequest, LeaderResponse>(
-            "/kvstore.v1.Election/Leader", new() { Name = call.Target.Name }).ConfigureAwait(false);
+        var leader = await call.CallAsync<LeaderRequest, LeaderResponse>(new() { Name = call.Target.Name })
+            .ConfigureAwait(false);
         await call.SendJsonAsync(json => WriteLeader(json, leader)).ConfigureAwait(false);
     }
 
     public static async Task WatchLeaderAsync(HttpCall call)
     {
-        using var stream = new Election.ElectionClient(call.Connect(MethodType.ServerStreaming))
+        using var stream = new Election.ElectionClient(call.Connect())
             .Observe(new LeaderRequest { Name = call.Target.Name }, cancellationToken: call.Ended);
         while (true)
         {

@@ -12,8 +12,7 @@ internal static class PublicEndpoints
             Name = json.Text("name") ?? throw json.Missing("name"),
             Password = json.Text("password") ?? throw json.Missing("password"),
         }).ConfigureAwait(false);
-        var response = await call.CallAsync<SignInRequest, SignInResponse>("/kvstore.v1.Users/SignIn", request)
-            .ConfigureAwait(false);
+        var response = await call.CallAsync<SignInRequest, SignInResponse>(request).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteString("token", response.Token);

@@ -63,8 +63,7 @@ internal static class QueueEndpoints
                 Wait = json.Milliseconds("waitMs", LockEndpoints.WaitMillisecondsMax) ?? TimeSpan.Zero,
             },
             json.Flag("keyspaceLocks") == true ? KvLockScope.Keyspace : KvLockScope.Cluster)).ConfigureAwait(false);
-        // While memory is full, waiting workers must not occupy the few places for unary calls.
-        var table = TableOf(call, call.CreateClient(type: MethodType.ServerStreaming, lockScope: scope), retries);
+        var table = TableOf(call, call.CreateClient(lockScope: scope), retries);
         if (await JobDispatcher<KvWorkItem>.TakeAsync(table, locks, locks.Wait, call.Ended).ConfigureAwait(false)
             is not { } job)
         {
@@ -142,8 +141,8 @@ internal static class QueueEndpoints
     /// repetition of one that has succeeded.
     /// </summary>
     private static async Task<KeyValue> ReadJobAsync(HttpCall call, JobReceipt job) =>
-        (await call.CallAsync<GetRequest, GetResponse>(
-            "/kvstore.v1.Kv/Get", new() { Keyspace = call.Target.Keyspace, Key = job.Key }).ConfigureAwait(false)).Kv
+        (await call.CallAsync<GetRequest, GetResponse>(new() { Keyspace = call.Target.Keyspace, Key = job.Key })
+            .ConfigureAwait(false)).Kv
         ?? new KeyValue();
 
     private static async Task ReplaceJobAsync(HttpCall call, JobReceipt job, params KvOperation[] writes) =>

@@ -30,6 +30,6 @@ internal static class TransactionEndpoints
     public static Task<TransactionResponse> SendAsync(HttpCall call, TransactionRequest request)
     {
         request.Keyspace = call.Target.Keyspace;
-        return call.CallAsync<TransactionRequest, TransactionResponse>("/kvstore.v1.Kv/Transaction", request);
+        return call.CallAsync<TransactionRequest, TransactionResponse>(request);
     }
 }

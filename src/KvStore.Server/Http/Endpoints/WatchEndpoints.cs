@@ -1,6 +1,5 @@
 extern alias sdk;
 using System.Text.Json;
-using Grpc.Core;
 using KvStore.Server.Http.Json;
 using sdk::KvStore.Client;
 
@@ -29,7 +28,7 @@ internal static class WatchEndpoints
             Previous = target.Flag("previous") ? KvWatchPrevious.Include : KvWatchPrevious.Omit,
             Bookmarks = KvWatchBookmarks.Deliver, BufferBytes = BufferBytes, OutageMax = OutageMax,
         };
-        var client = call.CreateClient(type: MethodType.ServerStreaming);
+        var client = call.CreateClient();
         var (reported, isReady) = (new HashSet<ulong>(), false);
         await foreach (var batch in client.WatchAsync(keys, options, call.Ended).ConfigureAwait(false))
         {

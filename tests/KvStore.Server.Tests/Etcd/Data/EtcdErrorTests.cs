@@ -142,7 +142,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
                 () => new KV.KVClient(channel).PutAsync(new PutRequest { Key = Bytes("a") }).ResponseAsync);
             disk.GoOn();
             // On a machine that stalls, the leader may give up on its disk before the write arrives.
-            var isUnknown = KvStore.Server.Etcd.EtcdErrors.NativeOf(error)!.OutcomeUnknown;
+            var isUnknown = Requests.Errors.Of(error)!.OutcomeUnknown;
             Assert.Equal(StatusCode.Unavailable, error.StatusCode);
             if (isUnknown) Assert.Equal("etcdserver: request timed out", error.Status.Detail);
         }

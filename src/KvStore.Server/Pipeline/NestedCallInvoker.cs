@@ -3,17 +3,15 @@ using System.Security.Cryptography.X509Certificates;
 using System.Threading.Channels;
 using Grpc.Core;
 using KvStore.Server.Access;
+using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
-namespace KvStore.Server.Grpc;
+namespace KvStore.Server.Pipeline;
 
-/// <summary>
-/// Lets generated gRPC clients call the handlers of <see cref="InProcessServiceRegistry"/>. Thread-safe.
-/// </summary>
-internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> handlers, HttpContext origin,
-    string? token) : CallInvoker
+/// <summary>Lets generated gRPC clients make <see cref="NestedCalls"/>. Thread-safe.</summary>
+internal sealed class NestedCallInvoker(NestedCalls handlers, HttpContext origin, string? token) : CallInvoker
 {
     private readonly X509Certificate2? _certificate = origin.Connection.ClientCertificate;
     private readonly IPAddress? _address = origin.Connection.RemoteIpAddress;
@@ -27,7 +25,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method,
         string? host, CallOptions options, TRequest request)
     {
-        var handler = (UnaryServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        var handler = handlers.Find<UnaryServerMethod<TRequest, TResponse>>(method);
         return new(RunAsync(method, options, call => handler(request, call)), Task.FromResult(Metadata.Empty),
             () => Status.DefaultSuccess, () => Metadata.Empty, () => { });
     }
@@ -35,7 +33,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
-        var handler = (ServerStreamingServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        var handler = handlers.Find<ServerStreamingServerMethod<TRequest, TResponse>>(method);
         var (responses, stop) = Stream<TResponse>(method, options, (writer, call) => handler(request, writer, call));
         return new(responses, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, stop);
     }
@@ -43,7 +41,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
-        var handler = (DuplexStreamingServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        var handler = handlers.Find<DuplexStreamingServerMethod<TRequest, TResponse>>(method);
         var requests = new Pipe<TRequest>(Channel.CreateUnbounded<TRequest>(), CancellationToken.None);
         var (responses, stop) = Stream<TResponse>(method, options, (writer, call) => handler(requests, writer, call));
         return new(requests, responses, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess,
@@ -89,7 +87,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(_aborted, options.CancellationToken);
         if (options.Deadline - DateTime.UtcNow is { } left)
             cancellation.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
-        // Each call has its own HttpContext, because handlers store the caller in it and calls run concurrently.
+        // Each call has its own HttpContext, because it may outlive the request, whose context is then reused.
         var http = new DefaultHttpContext { RequestAborted = cancellation.Token };
         (http.Connection.ClientCertificate, http.Connection.RemoteIpAddress) = (_certificate, _address);
         (http.Request.Scheme, http.Request.Host) = (_scheme, _host);

@@ -1,0 +1,47 @@
+using Grpc.Core;
+using KvStore.Server.Etcd;
+using KvStore.Server.Pipeline;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Identifies the caller once for a request and all its nested calls. It is skipped while access control and auditing
+/// are both disabled.
+/// </summary>
+internal sealed class CallerStage(AccessGate gate, CallerAuthenticator callers, EtcdCallers etcdCallers)
+    : PipelineStage(StageScope.Request)
+{
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
+    {
+        if (method.IsPublic) return next;
+        // An idempotency key includes the caller's name, which must be the same on a node without access control.
+        return call => gate.IsOn
+            || (method.Api == ApiKind.Http && call.Context.GetHttpContext().Connection.ClientCertificate is not null)
+            ? ServeAsync(call) : next(call);
+
+        async Task<TResponse?> ServeAsync(ApiCall<TRequest, TResponse> call)
+        {
+            await IdentifyAsync(method, call.Context).ConfigureAwait(false);
+            return await next(call).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask IdentifyAsync(ApiMethod method, ServerCallContext context)
+    {
+        if (method.Api == ApiKind.Etcd)
+        {
+            await etcdCallers.IdentifyAsync(context).ConfigureAwait(false);
+            return;
+        }
+
+        var http = context.GetHttpContext();
+        var caller = await (context is RouteContext route
+            ? callers.IdentifyAsync(http, route.Token) : callers.IdentifyAsync(http)).ConfigureAwait(false);
+        // The body of an HTTP request is read before its first call is authorized.
+        if (method.Api == ApiKind.Http)
+            await gate.RequireUserAsync(caller, method.Name, MetaGroupLossPolicy.Unavailable, context.CancellationToken)
+                .ConfigureAwait(false);
+        http.Features.Set(caller);
+    }
+}

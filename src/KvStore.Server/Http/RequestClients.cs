@@ -1,0 +1,32 @@
+extern alias sdk;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+using sdk::KvStore.Client;
+using sdk::KvStore.Client.Internal.Routing;
+using sdk::KvStore.Client.Internal.Sessions;
+
+namespace KvStore.Server.Http;
+
+/// <summary>Creates each request's view of the node's routing state, and keeps that state current.</summary>
+/// <param name="describeMap">Returns this node's cluster map as clients receive it.</param>
+internal sealed class RequestClients(Node.KvNode node, Func<ClusterMap> describeMap) : IDisposable
+{
+    private readonly SharedRouting _routing = new(describeMap);
+    private volatile StateMachine.Placement.ClusterMap? _learned;
+
+    /// <param name="calls">Makes nested calls as the request's caller.</param>
+    /// <param name="firstWrite">The id of the first write, or null if the request has no idempotency key.</param>
+    public KvClient Create(CallInvoker calls, WriteId? firstWrite, string keyspace, KvLockScope lockScope)
+    {
+        if (node.Map is { } map && !ReferenceEquals(map, _learned))
+        {
+            _routing.Update();
+            _learned = map;
+        }
+        return firstWrite is null ? _routing.CreateView(calls, WriteIdSource.None, keyspace, lockScope)
+            : _routing.CreateView(new WriteIdSequence(calls, firstWrite).Invoker, WriteIdSource.Invoker, keyspace,
+                lockScope);
+    }
+
+    public void Dispose() => _routing.Dispose();
+}

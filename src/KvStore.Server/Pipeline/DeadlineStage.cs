@@ -1,0 +1,77 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.V1.Locking;
+using KvStore.Server.Grpc;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Pipeline;
+
+/// <summary>
+/// Gives a time limit to every unary call whose caller has set no deadline. It also refuses a call whose deadline has
+/// already passed, which the gRPC server would still run, and even without a deadline if less than one tick remained.
+/// </summary>
+internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageScope.Call)
+{
+    private const string TimeoutHeader = "grpc-timeout";
+
+    /// <summary>A handler's own time limit passes first, because its error can name the cause.</summary>
+    private static readonly TimeSpan DataLimit = CallTimeLimit.Default + TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AdministrationLimit = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimerMax = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
+
+    private static readonly NodeError Late =
+        new(NodeErrorCode.DeadlineExceeded, "the deadline had already passed when the call arrived; nothing was done");
+
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
+    {
+        if (method.IsStream) return next;
+        var limit = LimitOf(method);
+        return call => !HasTime(call.Context) ? throw Errors.ToRpc(Late)
+            : limit is { } time && call.Context.Deadline == DateTime.MaxValue ? RunAsync(method, time, call, next)
+            : next(call);
+    }
+
+    /// <summary>
+    /// Returns null for an etcd method that reads any number of pages or waits for a lock. Each of its nested calls has
+    /// a time limit instead.
+    /// </summary>
+    private static TimeSpan? LimitOf(ApiMethod method) => (method.ServiceName, method.Name) switch
+    {
+        ("kvstore.v1.Kv" or "kvstore.v1.Lease" or "kvstore.v1.Lock" or "kvstore.v1.Election", _) => DataLimit,
+        ("etcdserverpb.KV" or "etcdserverpb.Lease" or "v3lockpb.Lock" or "v3electionpb.Election", _) => null,
+        ("etcdserverpb.Maintenance", "Hash" or "HashKV") => null,
+        _ => AdministrationLimit,
+    };
+
+    private static bool HasTime(ServerCallContext context) =>
+        context.Deadline == DateTime.MaxValue
+            ? !context.GetHttpContext().Request.Headers.ContainsKey(TimeoutHeader) : context.Deadline > DateTime.UtcNow;
+
+    private static NodeError Expired(ApiMethod method, TimeSpan limit) => new(NodeErrorCode.DeadlineExceeded,
+        $"the cluster did not respond within {limit.TotalSeconds:0} s; try again, or use another node")
+    {
+        OutcomeUnknown = method.Name is not ("Get" or "Scan" or "DescribeHistory" or "Describe" or "List" or "Leader"
+            or "TimeToLive"),
+    };
+
+    private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, TimeSpan limit,
+        ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
+    {
+        if (call.Request is AcquireLockRequest claim) limit += TimeSpan.FromMilliseconds(claim.WaitMs);
+        using var timed = new CancellableCall(call.Context);
+        using var timer = timers.CreateTimer(_ => timed.End(Expired(method, limit)), null,
+            limit < TimerMax ? limit : TimerMax, Timeout.InfiniteTimeSpan);
+        try
+        {
+            return await next(call with { Context = timed }).ConfigureAwait(false);
+        }
+        catch (Exception e) when (timed.EndedBy is { } expired
+            && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
+        {
+            throw Errors.ToRpc(expired);
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using Grpc.Core;
+
+namespace KvStore.Server.Pipeline;
+
+/// <summary>One step of the <see cref="RequestPipeline"/>.</summary>
+internal abstract class PipelineStage(StageScope scope)
+{
+    public StageScope RunsPer => scope;
+
+    /// <summary>
+    /// Returns a handler that runs this stage around the next one. It is called at startup, and returns
+    /// <paramref name="next"/> for a method that the stage does not concern.
+    /// </summary>
+    public abstract CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class;
+
+    /// <summary>Lets the stage replace the marshallers with which the gRPC server reads and writes messages.</summary>
+    public virtual Method<TRequest, TResponse> Marshal<TRequest, TResponse>(ApiMethod method,
+        Method<TRequest, TResponse> wire) => wire;
+}

@@ -1,0 +1,21 @@
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Pipeline;
+
+namespace KvStore.Server.RateLimits;
+
+/// <summary>
+/// Refuses an HTTP request whose user is throttled when it arrives. The SDK's logic would wait until the rate limit
+/// admits a nested call, instead of reporting the limit. Only the nested calls are charged.
+/// </summary>
+internal sealed class ThrottledRequests(AccessGate gate) : PipelineStage(StageScope.Request)
+{
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => method is not { Api: ApiKind.Http, AccessesKeys: true }
+        ? next : call =>
+        {
+            if (gate.RateLimiter?.Check(Caller.Of(call.Context)) is not { } throttled) return next(call);
+            gate.Conclude(Caller.Of(call.Context), new AccessRequest(method.Name, Scope.Keys), throttled);
+            throw new NodeException(throttled);
+        };
+}

@@ -1,0 +1,107 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Memory;
+using KvStore.Protocol.V1;
+using KvStore.Protocol.V1.Locking;
+using KvStore.Raft;
+using KvStore.Server.Memory;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Tests.Pipeline;
+
+public sealed class RequestPipelineTests
+{
+    private static readonly ApiMethod Get = new(ApiKind.Native, "kvstore.v1.Kv", "Get", MethodType.Unary);
+
+    private static RouteContext Context => new(new DefaultHttpContext(), "test", token: null);
+
+    [Fact]
+    public async Task A_stage_runs_once_per_request_or_once_per_call_as_it_declares()
+    {
+        List<string> log = [];
+        var pipeline = new RequestPipeline(new LoggingStage("a", StageScope.Request, log),
+            new LoggingStage("b", StageScope.Call, log), new LoggingStage("c", StageScope.Request, log));
+        CallHandler<GetRequest, GetResponse> handler = _ => Task.FromResult<GetResponse?>(new());
+        var nested = pipeline.ForNestedCalls(Get, handler);
+        var route = pipeline.ForRoute<GetRequest>(ApiMethod.Route(ApiKind.Http, "route", isStream: false),
+            request => Task.WhenAll(nested(new(null, Context, request)), nested(new(null, Context, request))));
+
+        await pipeline.ForClients(Get, handler)(new(null, Context, new()));
+        await route(new(), Context);
+
+        Assert.Equal(["a Get", "b Get", "c Get", "a route", "c route", "b Get", "b Get"], log);
+    }
+
+    [Theory]
+    [InlineData("kvstore.v1.Kv", "Get", 11, false)]
+    [InlineData("kvstore.v1.Kv", "Put", 11, true)]
+    [InlineData("kvstore.v1.Lock", "Acquire", 41, true)]
+    [InlineData("kvstore.v1.Members", "DrainNode", 60, true)]
+    public async Task A_call_without_a_deadline_ends_at_its_time_limit(string service, string name, int seconds,
+        bool isOutcomeUnknown)
+    {
+        var timers = new CapturedTimer();
+        var handler = new DeadlineStage(timers).Wrap<object, object>(
+            new ApiMethod(ApiKind.Native, service, name, MethodType.Unary), async call =>
+            {
+                await Task.Delay(Timeout.Infinite, call.Context.CancellationToken);
+                return null;
+            });
+        var response = handler(new(null, Context, name == "Acquire" ? new AcquireLockRequest { WaitMs = 30_000 } : ""));
+        Assert.Equal(TimeSpan.FromSeconds(seconds), timers.DueTime);
+
+        timers.Fire!();
+
+        var error = Errors.Of(await Assert.ThrowsAsync<RpcException>(() => response))!;
+        Assert.Equal((NodeErrorCode.DeadlineExceeded, isOutcomeUnknown), (error.Code, error.OutcomeUnknown));
+    }
+
+    [Fact]
+    public async Task Http_streams_are_refused_beyond_their_share_of_memory()
+    {
+        var (memory, open) = (new MemoryPressure(new NodeId(1)), new TaskCompletionSource());
+        var plan = MemoryPlan.For(4 * 2 * MemoryPlan.BytesPerHttpStream);
+        var watch = new RequestPipeline(new StreamMemory(memory, plan))
+            .ForRoute<string>(ApiMethod.Route(ApiKind.Http, "watch", isStream: true), _ => open.Task);
+        var admitted = Task.WhenAll(watch("", Context), watch("", Context));
+
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => watch("", Context));
+
+        Assert.Equal(NodeErrorReason.MemoryFull, Errors.Of(refusal)!.Reason);
+        open.SetResult();
+        await admitted;
+        Assert.Equal(0, memory.StreamBytes);
+    }
+
+    [Fact]
+    public void An_exception_keeps_the_original_error()
+    {
+        var error = new NodeError(NodeErrorCode.Compacted, "gone") { CompactRevision = new(7) };
+        Assert.Same(error, Errors.Of(Errors.ToRpc(error)));
+    }
+
+    private sealed class LoggingStage(string name, StageScope scope, List<string> log) : PipelineStage(scope)
+    {
+        public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+            CallHandler<TRequest, TResponse> next) => call =>
+        {
+            log.Add($"{name} {method.Name}");
+            return next(call);
+        };
+    }
+
+    private sealed class CapturedTimer : TimeProvider
+    {
+        public TimeSpan DueTime { get; private set; }
+
+        public Action? Fire { get; private set; }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            (DueTime, Fire) = (dueTime, () => callback(state));
+            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
+        }
+    }
+}
