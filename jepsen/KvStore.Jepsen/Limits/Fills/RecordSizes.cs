@@ -11,7 +11,7 @@ internal sealed class RecordSizes : ILimit
 {
     public async Task FillAsync(LimitClients clients)
     {
-        await clients.Apis.EachAsync<IApi>(async api =>
+        await InBothKeyspacesAsync(clients, async api =>
         {
             var (key, value) = LimitsOf(clients, api);
             await api.PutAsync(Key("record", key - api.FramingBytes), Bytes(api.FramingBytes == 0 ? value : 0));
@@ -28,13 +28,19 @@ internal sealed class RecordSizes : ILimit
         });
     }
 
-    public Task CheckAsync(LimitClients clients) => clients.Apis.EachAsync<IApi>(async api =>
+    public Task CheckAsync(LimitClients clients) => InBothKeyspacesAsync(clients, async api =>
     {
         var (key, value) = LimitsOf(clients, api);
         if (await api.GetAsync(Key("record", key - api.FramingBytes)) is null
             || (await api.GetAsync(Key($"record/{api.Name}")))?.Length != value - api.FramingBytes)
             throw new InvalidOperationException("The longest key or the largest value is lost.");
     });
+
+    private static async Task InBothKeyspacesAsync(LimitClients clients, Func<IApi, Task> test)
+    {
+        await clients.Apis.EachAsync(NodeApis.DefaultKeyspace, test);
+        await clients.Apis.EachAsync(EtcdKeyspace, test);
+    }
 
     private static (int Key, int Value) LimitsOf(LimitClients clients, IApi api) => api.Keyspace == EtcdKeyspace
         ? (clients.Sizes.ValueBytes, clients.Sizes.ValueBytes)
