@@ -9,18 +9,22 @@ internal sealed class FreezeNemesis : LongFaultNemesis
 
     public override string Summary => "pause the leader of all groups for longer than any deadline";
 
-    protected override async Task PrepareAsync(NemesisContext context, int victim) =>
-        await Task.WhenAll((await context.Leaders.AskAsync()).Keys.Select(async group =>
+    protected override async Task<bool> PrepareAsync(NemesisContext context, int victim)
+    {
+        var leaders = await context.Leaders.AskAsync();
+        await Task.WhenAll(leaders.Where(group => group.Value != victim).Select(async group =>
         {
             try
             {
-                await context.Client.Cluster.TransferLeadershipAsync(group, (ulong)victim + 1);
+                await context.Client.Cluster.TransferLeadershipAsync(group.Key, (ulong)victim + 1);
             }
             catch (KvException)
             {
-                // Another fault can prevent the transfer. The node is then frozen as a follower of this group.
+                // An election or another fault has prevented the transfer, so the next preparation repeats it.
             }
         }));
+        return leaders.Values.Count(leader => leader == victim) < context.Leaders.GroupsSeen;
+    }
 
     protected override Task BeginAsync(NemesisContext context, int victim) => context.Cluster.Nodes[victim].HaltAsync();
 

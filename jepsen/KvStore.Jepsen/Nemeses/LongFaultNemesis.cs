@@ -11,6 +11,7 @@ internal abstract class LongFaultNemesis : INemesis
 {
     /// <summary>The time in which nodes and clients find the leaders before a fault, and again during it.</summary>
     private const double MarginSeconds = 2;
+    private const int PreparationsMax = 5;
 
     public abstract string Name { get; }
 
@@ -26,8 +27,9 @@ internal abstract class LongFaultNemesis : INemesis
     {
         var victim = context.Some(1)[0];
         using var claim = await context.ClaimAsync(victim);
-        await PrepareAsync(context, victim);
-        await context.HoldAsync(MarginSeconds, MarginSeconds);
+        var attempts = 0;
+        do await context.HoldAsync(MarginSeconds, MarginSeconds);
+        while (!context.IsOver && attempts++ < PreparationsMax && await PrepareAsync(context, victim));
         if (context.IsOver) return;
         IsUnfinished = context.Log.All().All(earlier => earlier.Nemesis != Name);
         var fault = context.Log.Begin(Name, $"{Name} node {victim + 1}");
@@ -40,7 +42,8 @@ internal abstract class LongFaultNemesis : INemesis
         IsUnfinished = false;
     }
 
-    protected virtual Task PrepareAsync(NemesisContext context, int victim) => Task.CompletedTask;
+    /// <returns>Whether it had to change the cluster. It is then repeated, because an election may undo it.</returns>
+    protected virtual Task<bool> PrepareAsync(NemesisContext context, int victim) => Task.FromResult(false);
 
     protected abstract Task BeginAsync(NemesisContext context, int victim);
 
