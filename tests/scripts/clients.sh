@@ -44,8 +44,10 @@ export PYTHONPATH=$PWD/site
 
 # The secure cluster has a user with a certificate and one with a password. Most examples and scenarios use the plain one.
 run_kvctl() { "$kvctl" --timeout 120s "$@" >>kvctl.log 2>&1 || { cat kvctl.log; exit 1; }; }
-run_kvctl local up --secure --base-port "$base_port"
-run_kvctl local up --directory ../plain/.kvstore --base-port $plain_port
+# On a busy machine, the nodes can need longer than `local up` waits. Repeating the command continues the wait.
+start_cluster() { "$kvctl" local up "$@" >>kvctl.log 2>&1 || run_kvctl local up "$@"; }
+start_cluster --secure --base-port "$base_port"
+start_cluster --directory ../plain/.kvstore --base-port $plain_port
 head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
 run_kvctl user init kvctl
 run_kvctl user add app --role admin --with-password <.kvstore/certs/app.password
