@@ -138,13 +138,20 @@ class Proxy:
         with self._mutex:
             self._requests.append((connection.node, piece.message))
             if interception := next((each for each in self._armed if _matches(each.pattern, piece.message)), None):
-                self._armed.remove(interception)
                 connection.interceptions[piece.stream] = interception
+
+    def _take_interception(self, connection: _Connection, stream: int) -> Interception | None:
+        """An interception stays armed until now, because a gRPC call that fails has no response to hold."""
+        with self._mutex:
+            if (interception := connection.interceptions.pop(stream, None)) and interception in self._armed:
+                self._armed.remove(interception)
+                return interception
+        return None
 
     def _relay_responses(self, connection: _Connection, is_http2: bool) -> None:
         with suppress(OSError), connection.server.makefile("rb") as source:  # Either peer may reset its connection.
             for piece in (http2_pieces if is_http2 else http1_pieces)(source):
-                if piece.message and (interception := connection.interceptions.pop(piece.stream, None)):
+                if piece.message and (interception := self._take_interception(connection, piece.stream)):
                     interception.answered.set_result(None)
                     if not interception.is_delivered.result(TIME_LIMIT):
                         break
