@@ -69,11 +69,19 @@ public sealed class ResumeModelTests
     }
 
     [Fact]
-    public async Task A_watch_with_an_outage_limit_fails_when_a_range_stays_unavailable()
+    public async Task A_watch_with_an_outage_limit_outlasts_moves_and_fails_when_a_range_stays_unavailable()
     {
         await using var watch = new CheckedWatch(new() { OutageMax = TimeSpan.FromSeconds(10) });
         await watch.OpenAsync();
         await watch.CatchUpAsync();
+        for (var moves = 0; moves < 5; moves++)
+        {
+            watch.Cluster.Move('a');
+            watch.Cluster.ServeAll();
+            await watch.UntilCoveredAsync();
+            watch.Cluster.ServeAll();
+            watch.Advance(TimeSpan.FromSeconds(4));
+        }
 
         await Assert.ThrowsAsync<KvUnavailableException>(() => Patiently.UntilAsync(async () =>
         {

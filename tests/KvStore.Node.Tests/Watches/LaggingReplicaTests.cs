@@ -49,12 +49,10 @@ public sealed class LaggingReplicaTests : IDisposable
 
         follower.Freeze(DetectionMax);
         _cluster.Put("a", "1");
-        _cluster.RunFor(3 * DetectionMax);
+        _cluster.RunUntil(() => watch.Take(int.MaxValue) > 0 && (watch.Bookmarks > 2 || watch.End is not null), Enough);
 
-        watch.Take(int.MaxValue);
         Assert.Null(watch.End);
         Assert.Single(watch.Told);
-        Assert.NotEqual(0, watch.Bookmarks);
     }
 
     [Fact]

@@ -79,8 +79,11 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     {
         var (wasOpening, reached) = (IsOpening, Math.Max(Revision, header.Revision));
         var position = new WatchPosition(Interval, header.RangeId, reached);
+        // Reaching a new range counts as progress. Reconnecting does not, because the replica may deliver nothing.
+        var isNewRange = (Place?.Route.RangeId, Place?.Route.Epoch) != (place.Route.RangeId, place.Route.Epoch);
+        if (isNewRange) _outageEnd = null;
         if (wasOpening) session.Established(position);
-        else if (reached > Revision || Place?.Route.RangeId != header.RangeId) AddBookmark(position);
+        else if (isNewRange || reached > Revision) AddBookmark(position);
         (Revision, _hasRevision, _sharesRange) = (reached, true, session.Parts.KeysIn(place) != Interval);
         Place = place;
         JoinOthers(TimeSpan.Zero);
