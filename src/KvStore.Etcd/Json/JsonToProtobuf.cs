@@ -105,7 +105,7 @@ internal sealed class JsonToProtobuf
         _wire.Advance(length);
     }
 
-    /// <summary>Decodes in place, and accepts the standard and the URL-safe alphabet, with or without padding.</summary>
+    /// <summary>Decodes in place. Accepts the standard and the URL-safe alphabet, with or without padding.</summary>
     private static int? DecodeBase64(Span<byte> buffer, int length)
     {
         var digits = 0;

@@ -5,7 +5,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace KvStore.Server.Http.Endpoints;
 
-/// <summary>The value of If-Match or If-None-Match. The entity tag of a key is the revision of its last write.</summary>
+/// <summary>The value of If-Match or If-None-Match. The tag of a key is the revision of its last write.</summary>
 /// <param name="IsAny">Whether the value is <c>*</c>, which matches any existing key.</param>
 /// <param name="Revisions">The revisions among the tags. Any other tag matches no key.</param>
 internal sealed record EntityTags(bool IsAny, IReadOnlyList<ulong> Revisions)

@@ -120,7 +120,7 @@ internal static class KeyEndpoints
         if (EntityTags.Parse(headers.IfNoneMatch) is { } unwanted)
             request.Compares.Add(unwanted.IsAny ? [new Compare { Key = key, Exists = false }]
                 : unwanted.Revisions.Select(
-                    revision => new Compare { Key = key, ModRevision = revision, Relation = CompareRelation.NotEqual }));
+                    tag => new Compare { Key = key, ModRevision = tag, Relation = CompareRelation.NotEqual }));
         if (IsConditional(call)) request.Failure.Add(ReadTag(call));
         request.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
         var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
