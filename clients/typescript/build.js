@@ -10,7 +10,7 @@ const source = import.meta.dirname;
 const target = resolve(argv[2] ?? source);
 const tsc = createRequire(import.meta.url).resolve("typescript/bin/tsc");
 const compile = (directory, ...options) => execFileSync(execPath,
-  [tsc, "-p", "tsconfig.node.json", "--outDir", join(target, directory), ...options],
+  [tsc, "--outDir", join(target, directory), ...options],
   { cwd: source, stdio: "inherit" });
 
 rmSync(join(target, "dist"), { recursive: true, force: true });

@@ -9,6 +9,6 @@ export default defineConfig(
   {
     files: ["src/**"],
     extends: [typescript.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { project: "tsconfig.node.json" } },
+    languageOptions: { parserOptions: { project: "tsconfig.json" } },
   },
 );

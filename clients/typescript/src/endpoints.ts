@@ -13,11 +13,13 @@ export interface Endpoint {
 
 /** The nodes of a client. All requests go to the current node until it fails. */
 export class Endpoints {
-  readonly #all: Endpoint[] = [];
+  readonly #given: Endpoint[] = [];
   /** The nodes whose failure has been logged, and that have not answered since. */
-  readonly #failing = new Set<Endpoint>();
+  readonly #failing = new WeakSet<Endpoint>();
   readonly #warn: (message: string) => void;
-  #index = 0;
+  /** The given endpoints, followed by the learned ones. */
+  #all = this.#given;
+  #current: Endpoint;
 
   /** @param list Endpoints with commas between them. A port alone uses the scheme and the host before it. */
   constructor(list: string, options: ClientOptions, warn: (message: string) => void) {
@@ -29,12 +31,13 @@ export class Endpoints {
       if (options.credentials && !previous.isSecure)
         throw new TypeError(`A password cannot be sent to '${text}' without TLS. Use https://.`);
       const place = options.spread === false ? this.count : Math.floor(Math.random() * (this.count + 1));
-      this.#all.splice(place, 0, previous);
+      this.#given.splice(place, 0, previous);
     }
     if (this.count === 0) {
       throw new TypeError("The client needs at least one endpoint. "
         + "Pass a connection string, or set the environment variable ConnectionStrings__KvStore.");
     }
+    this.#current = this.#given[0] as Endpoint;
   }
 
   get count(): number {
@@ -42,7 +45,24 @@ export class Endpoints {
   }
 
   get current(): Endpoint {
-    return this.#all[this.#index] as Endpoint;
+    return this.#current;
+  }
+
+  has(endpoint: Endpoint): boolean {
+    return this.#all.includes(endpoint);
+  }
+
+  /** Returns the known endpoint with this HOST:PORT, or else a new one. */
+  resolve(address: string, isSecure: boolean): Endpoint {
+    const endpoint = parse(address, isSecure);
+    return this.#all.find(known => known.url === endpoint.url) ?? endpoint;
+  }
+
+  /** Replaces the learned nodes. If any is new, the client moves to a random node, which spreads the clients. */
+  learn(nodes: Endpoint[]): void {
+    const hasNews = nodes.some(node => !this.has(node));
+    this.#all = [...new Set([...this.#given, ...nodes])];
+    if (hasNews) this.#current = nodes[Math.floor(Math.random() * nodes.length)] as Endpoint;
   }
 
   markWorking(endpoint: Endpoint): void {
@@ -55,7 +75,7 @@ export class Endpoints {
    */
   failOver(endpoint: Endpoint, cause?: string): void {
     if (this.current !== endpoint) return;
-    this.#index = (this.#index + 1) % this.count;
+    this.#current = this.#all[(this.#all.indexOf(endpoint) + 1) % this.count] as Endpoint;
     if (cause === undefined || this.#failing.has(endpoint)) return;
     this.#failing.add(endpoint);
     const remedy = this.count > 1 ? `fails over to ${this.current.url}` : "has no other endpoint";

@@ -8,11 +8,19 @@ const untrusted = /^(CERT_|UNABLE_TO_(GET_ISSUER|VERIFY)|INVALID_(CA|PURPOSE)$|E
 /** The codes of errors that occur before any byte of the request is sent. */
 const unsent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
 
+/** The code and the reason of a connection that was closed directly after the client had sent its certificate. */
+export const closedAfterHandshake = "CLOSED_AFTER_HANDSHAKE";
+
 /** Returns the error that a reply without success reports. */
 export function replyError(reply: Reply, mayWrite: boolean): KvError {
   const { endpoint, status } = reply;
   if (reply.header("content-type")?.startsWith("application/problem+json")) {
     const problem = JSON.parse(toText(reply.body)) as Partial<Problem>;
+    // This refusal says nothing about the call or its earlier attempts, and another address can still be right.
+    if (status === 409 && problem.detail?.startsWith("this node belongs to another cluster")) {
+      const detail = `${endpoint.url} now leads to another cluster. If that is intended, create a new client.`;
+      return new KvError({ code: "UNAVAILABLE", reason: "OTHER_CLUSTER", detail });
+    }
     // A proxy's own problem document has no code.
     if (problem.code) return new KvError(problem as Problem);
   }
@@ -35,7 +43,21 @@ export function connectionError({ url }: Endpoint, cause: unknown, mayWrite: boo
     return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail }, { cause });
   }
   const outcomeUnknown = mayWrite && !unsent.test(code);
-  return new KvError({ code: "UNAVAILABLE", detail: `${url} did not answer: ${text}`, outcomeUnknown }, { cause });
+  const [reason, detail] = [code === closedAfterHandshake ? code : undefined, `${url} did not answer: ${text}`];
+  return new KvError({ code: "UNAVAILABLE", reason, detail, outcomeUnknown }, { cause });
+}
+
+/** Returns the error for a client certificate that the nodes refuse. */
+export function certificateRefusal(cause: KvError): KvError {
+  const detail = "The nodes close each connection after the TLS handshake, so they refuse the client certificate. "
+    + "Check that the cluster's CA has issued CertificateFile, and that it has not expired.";
+  return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail, outcomeUnknown: cause.outcomeUnknown }, { cause });
+}
+
+/** Returns the reason of an abort. A `KvError`, such as that of a lost lock, must not deny a write that was sent. */
+export function abortError(reason: unknown, outcomeUnknown: boolean): unknown {
+  if (!(reason instanceof KvError && outcomeUnknown)) return reason;
+  return new KvError({ code: reason.code, detail: reason.message, outcomeUnknown }, { cause: reason });
 }
 
 /** Adds the last refusal to a timeout, because the refusal, such as a full disk, is the more likely cause. */

@@ -85,8 +85,8 @@ function isInteger(token: string): boolean {
 function fitsNumber(token: string): boolean {
   const number = Number(token);
   if (!Number.isFinite(number)) return false;
-  if (!isInteger(token)) return significantDigits(`${number}`) === significantDigits(token);
-  return Number.isSafeInteger(number) || (`${number}` === token && BigInt(number) === BigInt(token));
+  return isInteger(token) ? Number.isSafeInteger(number) || `${number}` === token
+    : significantDigits(`${number}`) === significantDigits(token);
 }
 
 function significantDigits(token: string): string {

@@ -1,17 +1,21 @@
+import type * as Http from "node:http";
+import type * as Https from "node:https";
+import type { SecureContext, TLSSocket } from "node:tls";
 import type { Connector, HttpRequest, Reply } from "./connector.js";
+import { closedAfterHandshake } from "./failures.js";
 import type { ClientOptions } from "./options.js";
-import { builtin, readFile, type Agent, type HttpModule } from "./platform.js";
+import { builtin, readFile } from "./platform.js";
 
 /** Idle connections are closed before a node or a load balancer closes them, which could break a request. */
 const idleMaxMs = 30_000;
 
 /** Sends requests with `node:http`, which needs a fraction of the CPU time of `fetch`. */
 export class NodeConnector implements Connector {
-  readonly #plain: [HttpModule, Agent];
-  readonly #secure: [HttpModule, Agent];
+  readonly #plain: [Pick<typeof Http, "request">, Http.Agent];
+  readonly #secure: [Pick<typeof Http, "request">, Http.Agent];
   readonly #hasCertificate: boolean;
 
-  constructor(http: HttpModule, https: HttpModule, options: ClientOptions) {
+  constructor(http: typeof Http, https: typeof Https, options: ClientOptions) {
     // A wrong file fails now instead of in the first call.
     readTlsFiles(options);
     // A resumed TLS session would keep the identity of a certificate that has been replaced.
@@ -19,13 +23,14 @@ export class NodeConnector implements Connector {
     const connect = secure.createConnection.bind(secure);
     secure.createConnection = (address, callback) => {
       try {
-        return connect({ ...address, secureContext: readTlsFiles(options) }, callback);
+        return connect(Object.assign({}, address, { secureContext: readTlsFiles(options) }), callback);
       } catch (error) {
         // The files may be halfway through a rotation, so the request is retried.
-        return callback(error);
+        (callback as (error: unknown) => void)(error);
+        return undefined;
       }
     };
-    this.#hasCertificate = options.certificateFile !== undefined;
+    this.#hasCertificate = !!options.certificateFile;
     this.#plain = [http, new http.Agent({ keepAlive: true, timeout: idleMaxMs })];
     this.#secure = [https, secure];
   }
@@ -35,8 +40,8 @@ export class NodeConnector implements Connector {
     const { isSecure, hostname, port, basePath } = endpoint;
     const [http, agent] = isSecure ? this.#secure : this.#plain;
     const request = http.request({ agent, hostname, port, method, path: basePath + target, headers }, response => {
-      const status = response.statusCode;
-      const header = (name: string): string | undefined => response.headers[name];
+      const status = response.statusCode ?? 0;
+      const header = (name: string): string | undefined => response.headers[name]?.toString();
       response.on("error", onError);
       if (isStream && status === 200) {
         const chunks = response[Symbol.asyncIterator]();
@@ -44,16 +49,15 @@ export class NodeConnector implements Connector {
         onReply({ endpoint, status, header, body: new Uint8Array(), stream: { read, cancel } });
       } else {
         const chunks: Uint8Array[] = [];
-        response.on("data", chunk => chunks.push(chunk));
+        response.on("data", (chunk: Uint8Array) => chunks.push(chunk));
         response.on("end", () => onReply({ endpoint, status, header, body: concatenate(chunks) }));
       }
     });
-    const cancel = (): void => request.destroy();
+    const cancel = (): void => void request.destroy();
     request.on("error", error => {
       // A node refuses a client certificate by closing the connection, without an alert.
-      if (isSecure && this.#hasCertificate && !request.reusedSocket && error.code === "ECONNRESET")
-        error.message += ". The node may have refused the client certificate, so check its CA and its expiry.";
-      onError(error);
+      const followsHandshake = !request.reusedSocket && (request.socket as TLSSocket | null)?.authorized;
+      onError(this.#hasCertificate && followsHandshake ? Object.assign(error, { code: closedAfterHandshake }) : error);
     });
     request.end(body);
     return cancel;
@@ -66,14 +70,21 @@ export class NodeConnector implements Connector {
 }
 
 /** Returns the TLS context for the files, or undefined if there are none. */
-function readTlsFiles({ authorityFile, certificateFile, keyFile }: ClientOptions): object | undefined {
+function readTlsFiles({ authorityFile, certificateFile, keyFile }: ClientOptions): SecureContext | undefined {
   const files = [authorityFile, certificateFile, keyFile ?? certificateFile];
-  const [ca, cert, key] = files.map(file => file && readFile(file));
+  const [ca, cert, key] = files.map(file => file ? readPem(file) : undefined);
   try {
     return ca ?? key ? builtin("node:tls")?.createSecureContext({ ca, cert, key }) : undefined;
   } catch (cause) {
     throw new TypeError("CertificateFile and KeyFile must be the PEM files of a certificate and its key.", { cause });
   }
+}
+
+/** Node.js takes an empty file for no file, and would then trust the public certificate authorities. */
+function readPem(file: string): string {
+  const text = readFile(file);
+  if (!text.includes("-----BEGIN ")) throw new TypeError(`'${file}' contains no certificate or key in PEM format.`);
+  return text;
 }
 
 /** Returns a plain array with its own memory, which a `Buffer` may share with other data. */

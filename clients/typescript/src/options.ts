@@ -18,7 +18,10 @@ export interface ClientOptions {
   keyFile?: string;
   /** With `keyspace`, each keyspace has its own locks, elections and job claims. The default is `cluster`. */
   lockScope?: "cluster" | "keyspace";
-  /** By default, each client tries the nodes in its own random order. With false, it keeps the given order. */
+  /**
+   * By default, the client learns the cluster's id and its other nodes, and uses a random node. With false, it uses
+   * only the given endpoints, in their order. With `fetch`, it uses the given endpoints in a random order.
+   */
   spread?: boolean;
   /** Receives a line when a node starts to fail, or when a cleanup fails. The default is `console`. */
   logger?: { warn(message: string): void };
@@ -45,7 +48,10 @@ export interface FetchInit {
 }
 
 export interface CallOptions {
-  /** Aborts the call, which then throws the signal's reason. An aborted write may still take effect. */
+  /**
+   * Aborts the call, which then throws the signal's reason. An aborted write may still take effect, so a reason that is
+   * a `KvError` is then thrown as a copy with `outcomeUnknown`.
+   */
   signal?: AbortSignal;
 }
 

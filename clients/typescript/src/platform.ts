@@ -1,39 +1,12 @@
-/**
- * The parts of Node.js that the client uses. They are declared here and loaded at run time, so that the client also
- * compiles, bundles and runs where Node.js is missing.
- */
+/** The modules of Node.js that the client uses. They are loaded at run time, so that it also runs elsewhere. */
 interface Builtins {
-  "node:buffer": { Buffer: { from(data: string | Uint8Array): { toString(encoding: "base64url"): string } } };
+  "node:buffer": typeof import("node:buffer");
   "node:crypto": Pick<Crypto, "randomUUID">;
-  "node:fs": { readFileSync(path: string, encoding: "utf8"): string };
-  "node:http": HttpModule;
-  "node:https": HttpModule;
-  "node:tls": { createSecureContext(options: object): object };
+  "node:fs": typeof import("node:fs");
+  "node:http": typeof import("node:http");
+  "node:https": typeof import("node:https");
+  "node:tls": typeof import("node:tls");
   "node:util": { TextEncoder: typeof TextEncoder; TextDecoder: typeof TextDecoder };
-}
-
-export interface HttpModule {
-  Agent: new (options: object) => Agent;
-  request(options: object, onResponse: (response: IncomingMessage) => void): ClientRequest;
-}
-
-export interface Agent {
-  createConnection(options: object, callback: (error: unknown) => void): unknown;
-  destroy(): void;
-}
-
-interface ClientRequest {
-  reusedSocket: boolean;
-  on(event: "error", listener: (error: Error & { code?: string }) => void): void;
-  end(body: string | Uint8Array | undefined): void;
-  destroy(): void;
-}
-
-interface IncomingMessage extends AsyncIterable<Uint8Array> {
-  statusCode: number;
-  headers: Record<string, string | undefined>;
-  on(event: "data", listener: (chunk: Uint8Array) => void): void;
-  on(event: "end" | "error", listener: (error: Error) => void): void;
 }
 
 const { process } = globalThis as {

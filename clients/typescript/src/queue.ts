@@ -24,7 +24,7 @@ export interface WorkOptions extends Omit<TakeOptions, "waitMs"> {
   /** The number of jobs that run at once. The default is 1. */
   concurrency?: number;
   /** Receives the errors after which the worker continues. The default is `console.error`. */
-  onError?: (error: unknown, job?: Job) => void;
+  onError?: (error: unknown, job?: Job) => unknown;
 }
 
 /** The number of jobs in each state. */
@@ -99,13 +99,8 @@ export class Queue {
   async work(handler: (job: Job) => unknown, options: WorkOptions = {}): Promise<void> {
     const { concurrency = 1, onError = (error: unknown) => console.error(error) } = options;
     if (!(concurrency >= 1)) throw new RangeError("The concurrency must be at least 1.");
-    const report = (error: unknown, job?: Job): void => {
-      try {
-        onError(error, job);
-      } catch (failure) {
-        this.#transport.warn(`The worker's onError threw an exception: ${String(failure)}`);
-      }
-    };
+    const report = (error: unknown, job?: Job): void => void new Promise(resolve => resolve(onError(error, job)))
+      .catch((failure: unknown) => this.#transport.warn(`The worker's onError threw an exception: ${String(failure)}`));
     const stop = linkedController(options.signal, this.#transport.closed);
     const { signal } = stop;
     await Promise.all(Array.from({ length: concurrency }, async () => {

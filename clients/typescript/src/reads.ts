@@ -22,11 +22,13 @@ export function keyPath(transport: Transport, key: Bytes): string {
 
 /** Returns a copy of a range. It refuses the slips that would select all keys, such as an undefined prefix. */
 export function checkRange(range: unknown): Range {
-  const bounds = classOf(range) === "Object" ? Object.entries(range as Record<string, Bytes | undefined>) : undefined;
-  const defined = bounds?.filter((bound): bound is [string, Bytes] => bound[1] !== undefined);
-  if (!defined) throw new TypeError("Expected a range of keys, such as { prefix: 'orders/' }, or {} for all keys.");
-  if (bounds?.[0] && defined.length === 0)
-    throw new TypeError(`The range's ${bounds[0][0]} is undefined. To select all keys, pass {}.`);
+  if (classOf(range) !== "Object")
+    throw new TypeError("Expected a range of keys, such as { prefix: 'orders/' }, or {} for all keys.");
+  const bounds = Object.entries(range as Record<string, Bytes | undefined>);
+  const defined = bounds.filter((bound): bound is [string, Bytes] => bound[1] !== undefined);
+  // An undefined start or end is an open bound, as on the first page of a listing.
+  const slip = defined.length === 0 && bounds.find(([name]) => name !== "start" && name !== "end");
+  if (slip) throw new TypeError(`The range's ${slip[0]} is undefined. To select all keys, pass {}.`);
   return Object.fromEntries(defined.map(([name, key]) => [name, copy(key)]));
 }
 

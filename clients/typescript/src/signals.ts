@@ -5,8 +5,10 @@ const listeners = new WeakMap<AbortSignal, Set<Listener>>();
 
 /** Calls the listener when the signal is aborted, or at once if it already is. Returns a function that removes it. */
 export function onAbort(signal: AbortSignal | undefined, listener: Listener): () => void {
-  if (signal?.aborted) listener(signal.reason);
-  if (!signal || signal.aborted) return () => undefined;
+  // A lease's signal can abort whenever it is read, so it is read only once.
+  const isAborted = signal?.aborted;
+  if (isAborted) listener(signal.reason);
+  if (!signal || isAborted) return () => undefined;
   const own = listeners.get(signal) ?? new Set<Listener>();
   if (!listeners.has(signal)) {
     listeners.set(signal, own);

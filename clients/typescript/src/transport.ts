@@ -1,8 +1,11 @@
 import { toText } from "./bytes.js";
 import type { Connector, HttpRequest, Reply } from "./connector.js";
+import { Discovery, type NodesJson } from "./discovery.js";
 import { Endpoints, type Endpoint } from "./endpoints.js";
 import { KvError } from "./error.js";
-import { connectionError, replyError, withRefusal } from "./failures.js";
+import {
+  abortError, certificateRefusal, closedAfterHandshake, connectionError, replyError, withRefusal,
+} from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
 import { NodeConnector } from "./node-connector.js";
 import type { ClientOptions } from "./options.js";
@@ -31,6 +34,7 @@ export class Transport {
   readonly #options: ClientOptions;
   readonly #connector: Connector;
   readonly #signIn: SignIn | undefined;
+  readonly #discovery: Discovery | undefined;
   readonly #closed = new AbortController();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
   readonly #idleKeys: { key: string; sequence: number }[] = [];
@@ -46,6 +50,11 @@ export class Transport {
     this.endpoints = new Endpoints(endpoints, options, this.warn);
     const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
     this.#connector = http && https ? new NodeConnector(http, https, options) : new FetchConnector(options);
+    // An application's fetch can be a mock or a proxy, which expects only the given endpoints.
+    if (http && options.spread !== false) {
+      this.#discovery = new Discovery(this.endpoints,
+        endpoint => this.json<NodesJson | undefined>({ method: "GET", path: "nodes", endpoint }));
+    }
     // A busy node hashes passwords slowly, and a second attempt would add to its load.
     const signIn = { method: "POST", path: "tokens", attemptTimeoutMs: Math.max(timeoutMs / 2, attemptTimeoutMs) };
     this.#signIn = credentials && new SignIn(credentials, body => this.json({ ...signIn, body }));
@@ -114,6 +123,7 @@ export class Transport {
     let [mayHaveApplied, hasNewToken] = [false, false];
     let refusal: KvError | undefined;
     let distrust: KvError | undefined;
+    let closedHandshakes = 0;
     for (let failures = 0; ; failures++) {
       let endpoint: Endpoint | undefined;
       let token: string | undefined;
@@ -125,13 +135,15 @@ export class Transport {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
-        endpoint = request.endpoint = this.endpoints.current;
+        endpoint = request.endpoint = call.endpoint ?? this.endpoints.current;
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
+        if (this.#discovery?.clusterId) request.headers["KvStore-Cluster-Id"] = this.#discovery.clusterId;
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
         return await this.#attempt(call, request, limitMs, read);
       } catch (error) {
-        if (!(error instanceof KvError) || error === signal?.reason) throw error;
+        if (error === signal?.reason) throw abortError(error, !!call.isWrite && (mayHaveApplied || !!endpoint));
+        if (!(error instanceof KvError) || call.endpoint) throw error;
         mayHaveApplied ||= error.outcomeUnknown;
         // These statuses report the write's result, which is the same for all attempts.
         if (![404, 409, 412].includes(error.status ?? 0)) error.outcomeUnknown = mayHaveApplied;
@@ -147,11 +159,14 @@ export class Transport {
         // Retries cannot repair a certificate. They are useful only while another node is trusted and answers.
         if (distrust && !refusal && failures + 1 >= this.endpoints.count)
           throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
+        // A node that stops can close one connection in the same way, but not several in a row.
+        if (error.reason === closedAfterHandshake && ++closedHandshakes >= this.endpoints.count + 2 && !refusal)
+          throw certificateRefusal(error);
         if (error.code === "DEADLINE_EXCEEDED") attemptMs *= 2;
         const delayMs = (error.retryAfterMs ?? 0) + backoff(failures);
         if (performance.now() + delayMs >= deadline) throw withRefusal(error, refusal);
         await this.pause(delayMs, signal).catch((reason: unknown) => {
-          throw reason === this.closed.reason ? closedError(mayHaveApplied) : reason;
+          throw abortError(reason, mayHaveApplied);
         });
       }
     }
@@ -174,7 +189,8 @@ export class Transport {
           const error = reply.status >= 300 ? replyError(reply, mayWrite) : undefined;
           if (!error?.isTransient) this.endpoints.markWorking(endpoint);
           if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
-          else reject(error);
+          else return reject(error);
+          this.#discovery?.refreshIfDue(endpoint, this.warn);
         } catch (cause) {
           fail(cause);
         }

@@ -1,4 +1,5 @@
 import { checkText, copy, isUint8Array, toBase64Url, toBinary, type Bytes } from "./bytes.js";
+import type { Endpoint } from "./endpoints.js";
 import { stringifyJson } from "./json.js";
 
 export type Query = Record<string, string | number | bigint | boolean | undefined>;
@@ -23,6 +24,8 @@ export interface Call {
   /** How long the server may wait for a lock or a job, which extends the time limits. */
   waitMs?: number;
   attemptTimeoutMs?: number;
+  /** The only node to ask. The call then has a single attempt. */
+  endpoint?: Endpoint;
   signal?: AbortSignal;
 }
 

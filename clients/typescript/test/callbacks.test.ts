@@ -25,13 +25,13 @@ test("an OpenTelemetry tracer receives one span per call, which the node can con
   expect(send.mock.calls[0][1]?.headers).toMatchObject({ traceparent: `00-${traceId}-${spanId}-01` });
 });
 
-test("a worker continues when its tracer and its onError throw", async () => {
+test.for([fail, async () => fail()])("a worker continues when its tracer and its onError throw (%#)", async onError => {
   const warn = vi.fn();
   const queue = new Client(endpoint, { tracer: { startSpan: fail }, logger: { warn } }).queue("faulty-callbacks");
   await queue.enqueue("");
   const stop = new AbortController();
   await queue.work(job => job.attempt === 1 ? fail() : stop.abort(),
-    { signal: stop.signal, onError: fail, retryDelayMs: 1, ttlMs: 600_000 });
+    { signal: stop.signal, onError, retryDelayMs: 1, ttlMs: 600_000 });
   expect(await queue.count()).toBe(0);
   expect(warn).toHaveBeenCalledWith(expect.stringContaining("onError threw"));
 });

@@ -31,8 +31,14 @@ test("numbers that JavaScript would round keep their digits", async () => {
 });
 
 test("numbers that JavaScript has written stay numbers", () => {
-  const numbers = [0.1 + 0.2, 1e20, 1e21, 5e-324, Number.MAX_VALUE, Number.MIN_SAFE_INTEGER, 1 / 3e6];
+  const numbers = [0.1 + 0.2, 1e20, 1e21, 5e-324, Number.MAX_VALUE, Number.MIN_SAFE_INTEGER, 1 / 3e6, 2 ** 60];
   expect(parseJson(stringifyJson(numbers))).toEqual(numbers);
+});
+
+test("an undefined start is an open bound, and an undefined prefix is a slip", async () => {
+  await kv.put("bounds", "");
+  expect(await kv.count({ start: undefined })).toBeGreaterThan(0);
+  await expect(kv.count({ start: undefined, prefix: undefined })).rejects.toThrow("prefix is undefined");
 });
 
 test("a time in a tuple key can have the ISO 8601 form of another language", () => {

@@ -8,13 +8,14 @@ const require = createRequire(import.meta.url);
 const run = (...args: string[]) => promisify(execFile)(process.execPath, args,
   { cwd: import.meta.dirname, env: { ...process.env, ENDPOINT: inject("endpoint") } });
 
-test.for(["node", "jsdom"])("Jest loads the package in its environment %s", async environment => {
-  const config = {
-    testEnvironment: require.resolve(`jest-environment-${environment}`), testRegex: "under-jest.cjs", transform: {},
-    testTimeout: 120_000,
-  };
-  const { stderr } = await run(require.resolve("jest/bin/jest"), "--no-watchman", "--config", JSON.stringify(config));
-  expect(stderr).toContain("1 passed");
+test("the package loads as CommonJS without the globals that Jest's jsdom environment removes", async () => {
+  const { stdout } = await run("--no-experimental-require-module", "--eval", `
+    for (const name of ["TextEncoder", "TextDecoder", "crypto", "fetch", "structuredClone"]) delete globalThis[name];
+    delete AbortSignal.any;
+    const [{ Client }, { startNode }] = [require("@kvstore/client"), require("@kvstore/client/testing")];
+    const kv = new Client(process.env.ENDPOINT, { attemptTimeoutMs: 60_000 });
+    kv.put("commonjs", "é").then(() => kv.get("commonjs")).then(entry => console.log(entry.text, typeof startNode));`);
+  expect(stdout).toBe("é function\n");
 });
 
 test("an error of the CommonJS module is a KvError of the ES module", async () => {

@@ -1,0 +1,54 @@
+import type { Endpoint, Endpoints } from "./endpoints.js";
+import { KvError } from "./error.js";
+
+const intervalMs = 60_000;
+
+export interface NodesJson {
+  clusterId?: string;
+  nodes?: { address: string }[];
+}
+
+/** Learns the cluster's id and its nodes. It has no timer, because only a client that is in use needs them. */
+export class Discovery {
+  /** The first id that a node has reported. Nodes of other clusters refuse the requests that carry it. */
+  clusterId: string | undefined;
+  readonly #endpoints: Endpoints;
+  readonly #request: (endpoint: Endpoint) => Promise<NodesJson | undefined>;
+  #dueAt = 0;
+
+  constructor(endpoints: Endpoints, request: (endpoint: Endpoint) => Promise<NodesJson | undefined>) {
+    this.#endpoints = endpoints;
+    this.#request = request;
+  }
+
+  /** Asks a node that has just answered, unless the list is recent. No call waits for the result. */
+  refreshIfDue(source: Endpoint, warn: (message: string) => void): void {
+    if (performance.now() < this.#dueAt) return;
+    this.#dueAt = performance.now() + intervalMs;
+    this.#refresh(source).catch((error: unknown) =>
+      warn(`The list of nodes from ${source.url} is not valid. ${String(error)}`));
+  }
+
+  async #refresh(source: Endpoint): Promise<void> {
+    const addresses = (await this.#listNodes(source))?.map(node => node.address) ?? [];
+    const listed = addresses.map(address => this.#endpoints.resolve(address, source.isSecure));
+    // Without a known address in the list, the client is behind a load balancer or NAT, which it must not bypass.
+    if (!listed.some(node => this.#endpoints.has(node))) return;
+    // A failover to an unreachable address would take long enough to lose a lease, so each new one is tried first.
+    const usable = await Promise.all(listed.map(async node =>
+      this.#endpoints.has(node) || await this.#listNodes(node) ? [node] : []));
+    this.#endpoints.learn(usable.flat());
+  }
+
+  /** Returns undefined if the node is unreachable, belongs to another cluster, or is too old to have the route. */
+  async #listNodes(endpoint: Endpoint): Promise<NodesJson["nodes"]> {
+    try {
+      const json = await this.#request(endpoint);
+      this.clusterId ??= json?.clusterId;
+      return json?.clusterId === this.clusterId ? json?.nodes : undefined;
+    } catch (error) {
+      if (error instanceof KvError) return undefined;
+      throw error;
+    }
+  }
+}

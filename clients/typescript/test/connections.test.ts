@@ -1,0 +1,79 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client, KvError } from "@kvstore/client";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { FakeNode, listen } from "./fake-node.js";
+
+const options = { attemptTimeoutMs: 60_000, logger: { warn: () => undefined } };
+const until = (isDone: () => unknown) => vi.waitUntil(isDone, { timeout: 30_000 });
+
+/** Returns a client that was given the first node, and has moved to the last usable node that the first one lists. */
+async function discover(first: FakeNode, ...others: FakeNode[]): Promise<Client> {
+  const random = vi.spyOn(Math, "random").mockReturnValue(0.99);
+  onTestFinished(() => random.mockRestore());
+  first.listed = [first, ...others];
+  const kv = new Client(first.address, options);
+  await until(async () => await kv.count() !== 1);
+  return kv;
+}
+
+function temporaryFile(): string {
+  const directory = mkdtempSync(join(tmpdir(), "kvstore-pem-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return join(directory, "file.pem");
+}
+
+test("a client with one address spreads and fails over, but only to reachable nodes of its cluster", async () => {
+  const [given, other, unreachable, foreign] = await Promise.all([1, 2, 3, 4].map(FakeNode.start));
+  [unreachable.isDown, foreign.clusterId] = [true, "bb"];
+  const kv = await discover(given, other, unreachable, foreign);
+  other.isDown = true;
+  expect(await kv.count()).toBe(1);
+  [given.isDown, other.isDown] = [true, false];
+  expect(await kv.count()).toBe(2);
+  expect([unreachable.requests.length, foreign.requests.length]).toEqual([1, 1]);
+});
+
+test("a client leaves an address that another cluster has taken over", async () => {
+  const [given, other] = await Promise.all([1, 2].map(FakeNode.start));
+  const kv = await discover(given, other);
+  other.clusterId = "bb";
+  expect(await kv.count()).toBe(1);
+});
+
+test("a client does not bypass a load balancer", async () => {
+  const [balancer, node] = await Promise.all([1, 2].map(FakeNode.start));
+  balancer.listed = [node];
+  const kv = new Client(balancer.address, options);
+  await until(async () => await kv.count() && balancer.requests.at(-1)?.headers["kvstore-cluster-id"]);
+  expect([await kv.count(), node.requests]).toEqual([1, []]);
+});
+
+test("a write that the loss of its lock aborts has an unknown outcome", async () => {
+  const lock = new AbortController();
+  const address = await listen(createServer(() => lock.abort(new KvError({ code: "LEASE_NOT_FOUND", detail: "" }))));
+  const put = () => new Client(address, options).put("key", "", { signal: lock.signal });
+  await expect(put()).rejects.toMatchObject({ code: "LEASE_NOT_FOUND", outcomeUnknown: true });
+  await expect(put()).rejects.toMatchObject({ code: "LEASE_NOT_FOUND", outcomeUnknown: false });
+});
+
+test("an empty CA file is refused instead of trusting the public CAs", () => {
+  const authorityFile = temporaryFile();
+  writeFileSync(authorityFile, "");
+  expect(() => new Client("127.0.0.1:1", { authorityFile })).toThrow("PEM");
+});
+
+test("a refused client certificate is a permanent error", async () => {
+  const file = temporaryFile();
+  writeFileSync(file, execFileSync("openssl", ["req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-",
+    "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1"], { stdio: "pipe" }));
+  const pem = readFileSync(file);
+  const address = await listen(createSecureServer({ cert: pem, key: pem, requestCert: true }));
+  const kv = new Client(address, { ...options, authorityFile: file, certificateFile: file });
+  await expect(kv.count()).rejects.toMatchObject(
+    { code: "UNTRUSTED_CERTIFICATE", message: expect.stringContaining("client certificate") });
+});

@@ -1,0 +1,37 @@
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { onTestFinished } from "vitest";
+
+/** Listens on a free loopback port until the test has finished, and returns HOST:PORT. */
+export async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Lists nodes and checks the cluster's id as a node does. It answers each other request with a count. */
+export class FakeNode {
+  address = "";
+  clusterId = "aa";
+  listed: FakeNode[] = [];
+  isDown = false;
+  readonly requests: IncomingMessage[] = [];
+
+  static async start(count: number): Promise<FakeNode> {
+    const node = new FakeNode();
+    node.address = await listen(createServer((request, response) => {
+      node.requests.push(request);
+      if (node.isDown) return request.socket.destroy();
+      if ((request.headers["kvstore-cluster-id"] ?? node.clusterId) !== node.clusterId) {
+        const detail = "this node belongs to another cluster, not the one that the request names";
+        return response.writeHead(409, { "Content-Type": "application/problem+json" })
+          .end(JSON.stringify({ status: 409, code: "FAILED_PRECONDITION", detail }));
+      }
+      const nodes = node.listed.map(({ address }) => ({ address }));
+      const json = request.url === "/v1/nodes" ? { clusterId: node.clusterId, nodes } : { count };
+      return response.end(JSON.stringify(json));
+    }));
+    return node;
+  }
+}
