@@ -41,15 +41,17 @@ export class Client implements AsyncDisposable {
   readonly #transport: Transport;
 
   /**
-   * @param connection A connection string such as `kv1:7101,kv2:7101;DefaultKeyspace=shop`, or an array of endpoints.
-   * The default is the environment variable `ConnectionStrings__KvStore`.
+   * @param connection A connection string such as `kv1:7101,kv2:7101;DefaultKeyspace=shop`, or URLs in the order of
+   * preference, as an array or separated by commas. The default is the environment variable
+   * `ConnectionStrings__KvStore`.
    */
   constructor(connection?: string | readonly string[], options: ClientOptions = {}) {
+    const spread = connection === undefined || typeof connection === "string" && !/^\s*https?:[^;]*$/.test(connection);
     connection ??= environmentVariable("ConnectionStrings__KvStore") ?? "";
     const [endpoints, settings] = typeof connection === "string"
       ? parseConnectionString(connection) : [connection.join(","), {}];
     const overrides = Object.entries(options).filter(([, value]) => value !== undefined);
-    this.#transport = new Transport(endpoints, { ...settings, ...Object.fromEntries(overrides) });
+    this.#transport = new Transport(endpoints, { spread, ...settings, ...Object.fromEntries(overrides) });
   }
 
   /**

@@ -8,7 +8,7 @@ const untrusted = /^(CERT_|UNABLE_TO_(GET_ISSUER|VERIFY)|INVALID_(CA|PURPOSE)$|E
 /** The codes of errors that occur before any byte of the request is sent. */
 const unsent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
 
-/** The code and the reason of a connection that was closed directly after the client had sent its certificate. */
+/** The code and the reason of a connection that was closed directly after the TLS handshake. */
 export const closedAfterHandshake = "CLOSED_AFTER_HANDSHAKE";
 
 /** Returns the error that a reply without success reports. */
@@ -50,7 +50,7 @@ export function connectionError({ url }: Endpoint, cause: unknown, mayWrite: boo
 /** Returns the error for a client certificate that the nodes refuse. */
 export function certificateRefusal(cause: KvError): KvError {
   const detail = "The nodes close each connection after the TLS handshake, so they refuse the client certificate. "
-    + "Check that the cluster's CA has issued CertificateFile, and that it has not expired.";
+    + "Set CertificateFile to a certificate that the cluster's CA has issued and that has not expired.";
   return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail, outcomeUnknown: cause.outcomeUnknown }, { cause });
 }
 

@@ -13,11 +13,12 @@ const idleMaxMs = 30_000;
 export class NodeConnector implements Connector {
   readonly #plain: [Pick<typeof Http, "request">, Http.Agent];
   readonly #secure: [Pick<typeof Http, "request">, Http.Agent];
-  readonly #hasCertificate: boolean;
+  /** Whether the client has TLS files that no node has accepted yet. */
+  #isUnproven: boolean;
 
   constructor(http: typeof Http, https: typeof Https, options: ClientOptions) {
     // A wrong file fails now instead of in the first call.
-    readTlsFiles(options);
+    this.#isUnproven = readTlsFiles(options) !== undefined;
     // A resumed TLS session would keep the identity of a certificate that has been replaced.
     const secure = new https.Agent({ keepAlive: true, timeout: idleMaxMs, maxCachedSessions: 0 });
     const connect = secure.createConnection.bind(secure);
@@ -30,7 +31,6 @@ export class NodeConnector implements Connector {
         return undefined;
       }
     };
-    this.#hasCertificate = !!options.certificateFile;
     this.#plain = [http, new http.Agent({ keepAlive: true, timeout: idleMaxMs })];
     this.#secure = [https, secure];
   }
@@ -40,6 +40,7 @@ export class NodeConnector implements Connector {
     const { isSecure, hostname, port, basePath } = endpoint;
     const [http, agent] = isSecure ? this.#secure : this.#plain;
     const request = http.request({ agent, hostname, port, method, path: basePath + target, headers }, response => {
+      this.#isUnproven = false;
       const status = response.statusCode ?? 0;
       const header = (name: string): string | undefined => response.headers[name]?.toString();
       response.on("error", onError);
@@ -57,7 +58,8 @@ export class NodeConnector implements Connector {
     request.on("error", error => {
       // A node refuses a client certificate by closing the connection, without an alert.
       const followsHandshake = !request.reusedSocket && (request.socket as TLSSocket | null)?.authorized;
-      onError(this.#hasCertificate && followsHandshake ? Object.assign(error, { code: closedAfterHandshake }) : error);
+      if (followsHandshake) error.message += ". The node may have refused the client certificate.";
+      onError(this.#isUnproven && followsHandshake ? Object.assign(error, { code: closedAfterHandshake }) : error);
     });
     request.end(body);
     return cancel;

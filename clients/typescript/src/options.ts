@@ -19,8 +19,8 @@ export interface ClientOptions {
   /** With `keyspace`, each keyspace has its own locks, elections and job claims. The default is `cluster`. */
   lockScope?: "cluster" | "keyspace";
   /**
-   * By default, the client learns the cluster's id and its other nodes, and uses a random node. With false, it uses
-   * only the given endpoints, in their order. With `fetch`, it uses the given endpoints in a random order.
+   * Whether the client uses a random node instead of the given order. Without `fetch`, it then also learns the
+   * cluster's id and its other nodes. The default is true for a connection string, and false for a list of URLs.
    */
   spread?: boolean;
   /** Receives a line when a node starts to fail, or when a cleanup fails. The default is `console`. */

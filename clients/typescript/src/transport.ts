@@ -160,7 +160,7 @@ export class Transport {
         if (distrust && !refusal && failures + 1 >= this.endpoints.count)
           throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
         // A node that stops can close one connection in the same way, but not several in a row.
-        if (error.reason === closedAfterHandshake && ++closedHandshakes >= this.endpoints.count + 2 && !refusal)
+        if (error.reason === closedAfterHandshake && ++closedHandshakes >= this.endpoints.count + 2)
           throw certificateRefusal(error);
         if (error.code === "DEADLINE_EXCEEDED") attemptMs *= 2;
         const delayMs = (error.retryAfterMs ?? 0) + backoff(failures);

@@ -38,6 +38,14 @@ test("a client with one address spreads and fails over, but only to reachable no
   expect([unreachable.requests.length, foreign.requests.length]).toEqual([1, 1]);
 });
 
+test("a list of URLs is an order of preference", async () => {
+  const urls = (await Promise.all([1, 2].map(FakeNode.start))).map(node => `http://${node.address}`);
+  const random = vi.spyOn(Math, "random").mockReturnValue(0);
+  onTestFinished(() => random.mockRestore());
+  const connections = [urls, urls.join(), `${urls.join()};Timeout=1m`];
+  expect(await Promise.all(connections.map(each => new Client(each, options).count()))).toEqual([1, 1, 2]);
+});
+
 test("a client leaves an address that another cluster has taken over", async () => {
   const [given, other] = await Promise.all([1, 2].map(FakeNode.start));
   const kv = await discover(given, other);
@@ -67,13 +75,14 @@ test("an empty CA file is refused instead of trusting the public CAs", () => {
   expect(() => new Client("127.0.0.1:1", { authorityFile })).toThrow("PEM");
 });
 
-test("a refused client certificate is a permanent error", async () => {
+test.for(["refused", "missing"])("a %s client certificate is a permanent error", async kind => {
   const file = temporaryFile();
   writeFileSync(file, execFileSync("openssl", ["req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-",
     "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1"], { stdio: "pipe" }));
   const pem = readFileSync(file);
   const address = await listen(createSecureServer({ cert: pem, key: pem, requestCert: true }));
-  const kv = new Client(address, { ...options, authorityFile: file, certificateFile: file });
+  const certificateFile = kind === "refused" ? file : undefined;
+  const kv = new Client(address, { ...options, authorityFile: file, certificateFile });
   await expect(kv.count()).rejects.toMatchObject(
     { code: "UNTRUSTED_CERTIFICATE", message: expect.stringContaining("client certificate") });
 });
