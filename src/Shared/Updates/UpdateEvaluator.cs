@@ -12,6 +12,11 @@ internal sealed class UpdateEvaluator
     /// <summary>The bytes that count towards <see cref="UpdateLimits.ProcessedBytesMax"/> so far.</summary>
     public long ProcessedBytes { get; private set; }
 
+    /// <summary>The limit of <see cref="ProcessedBytes"/>.</summary>
+    public long BytesMax { get; init; } = UpdateLimits.ProcessedBytesMax;
+
+    public JsonWork Work { get; } = new();
+
     /// <summary>Returns the new value of the updated key. For a numbered put, that key is the counter.</summary>
     /// <param name="update">An update whose kind is set.</param>
     /// <param name="exists">Whether the key exists.</param>
@@ -50,7 +55,10 @@ internal sealed class UpdateEvaluator
         long current = 0;
         if (exists && !(stored.Span.StartsWith(label)
             && DecimalInteger.TryParse(stored.Span[label.Length..], out current)))
-            throw new UpdateRefusedException(UpdateFailure.NotAnInteger);
+            throw new UpdateRefusedException(UpdateFailure.NotAnInteger)
+            {
+                Flaw = label.IsEmpty ? ValueFlaws.OfInteger(stored.Span) : ValueFlaw.Other,
+            };
         var next = update switch
         {
             { Increment: { } increment } => Add(current, increment.Delta,
@@ -73,27 +81,27 @@ internal sealed class UpdateEvaluator
             ? sum : throw new UpdateRefusedException(UpdateFailure.OutOfBounds, current);
     }
 
-    private ReadOnlyMemory<byte> Patch(ReadOnlyMemory<byte> patch, bool exists, ReadOnlyMemory<byte> stored)
+    private ReadOnlyMemory<byte> Patch(ReadOnlyMemory<byte> text, bool exists, ReadOnlyMemory<byte> stored)
     {
+        var patch = JsonParser.ParsePatch(text.Span, Work);
         var operations = PatchOperation.ParseAll(patch);
         if (!exists) throw new UpdateRefusedException(UpdateFailure.KeyNotFound);
-        var document = JsonParser.Parse(stored);
+        var document = JsonParser.ParseDocument(stored.Span, Work);
         foreach (var operation in operations)
         {
-            Count(document.Text.Length);
-            document = JsonPatch.Apply(document, operation);
+            Count(document.Length);
+            new JsonPatch(document, patch, operation).Apply();
         }
-        return document.Text;
+        return document.Memory;
     }
 
-    private static ReadOnlyMemory<byte> Merge(ReadOnlyMemory<byte> patch, bool exists, ReadOnlyMemory<byte> stored) =>
-        JsonMergePatch.Apply(JsonParser.Parse(patch, UpdateFailure.InvalidPatch),
-            JsonParser.Parse(exists ? stored : "null"u8.ToArray()));
+    private ReadOnlyMemory<byte> Merge(ReadOnlyMemory<byte> patch, bool exists, ReadOnlyMemory<byte> stored) =>
+        new JsonMergePatch(JsonParser.ParsePatch(patch.Span, Work),
+            JsonParser.ParseDocument(exists ? stored.Span : "null"u8, Work)).Apply();
 
     private void Count(long bytes)
     {
-        if (ProcessedBytes + bytes > UpdateLimits.ProcessedBytesMax)
-            throw new UpdateRefusedException(UpdateFailure.UpdatesTooLarge);
+        if (ProcessedBytes + bytes > BytesMax) throw new UpdateRefusedException(UpdateFailure.UpdatesTooLarge);
         ProcessedBytes += bytes;
     }
 }

@@ -9,6 +9,9 @@ internal sealed class UpdateRefusedException(UpdateFailure failure, long detail 
 
     public long Detail => detail;
 
+    /// <summary>Why a value or a patch could not be parsed. The message does not include it.</summary>
+    public ValueFlaw Flaw { get; init; }
+
     /// <summary>Whether the request itself is wrong, so that it would fail on any stored value.</summary>
     public bool IsInvalidArgument => failure is UpdateFailure.InvalidPatch or UpdateFailure.TooManyPatchOperations;
 
@@ -21,7 +24,7 @@ internal sealed class UpdateRefusedException(UpdateFailure failure, long detail 
             (FormattableString)$"the key does not exist; create it with a put or a merge patch",
         UpdateFailure.AlreadyExists =>
             $"the key with the number {detail} already exists; raise the counter to the highest number in use",
-        UpdateFailure.NotAnInteger => $"the value is not a 64-bit decimal integer",
+        UpdateFailure.NotAnInteger => $"{ValueFlaws.NotAnInteger}",
         UpdateFailure.Overflow => $"the result would overflow a 64-bit integer",
         UpdateFailure.OutOfBounds => $"the current value is {detail}, so the result would be out of bounds",
         UpdateFailure.NotJson => $"the value is not JSON in UTF-8 with unique member names (near byte {detail})",

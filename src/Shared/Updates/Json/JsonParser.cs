@@ -1,140 +1,131 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace KvStore.Shared.Updates.Json;
 
 /// <summary>
-/// Parses JSON as RFC 8259 defines it, and also refuses duplicate member names. No library is used, because the set of
-/// accepted texts must not change with the version of a library.
+/// Validates JSON as RFC 8259 defines it, and also refuses duplicate member names. No library is used, because the set
+/// of accepted texts must not change with the version of a library. Each method takes an offset and returns the offset
+/// after what it has read.
 /// </summary>
-internal ref struct JsonParser
+internal sealed class JsonParser
 {
-    private readonly ReadOnlySpan<byte> _text;
+    /// <summary>The text and a zero byte, which is valid nowhere and so ends every loop.</summary>
+    private readonly byte[] _text;
     private readonly UpdateFailure _ifMalformed;
-    private readonly List<JsonToken> _tokens = [];
-    private int _position;
+    private readonly MemberTable _members;
+    private readonly int[]? _ends;
 
-    private JsonParser(ReadOnlySpan<byte> text, UpdateFailure ifMalformed)
-    {
-        _text = text;
-        _ifMalformed = ifMalformed;
-    }
-
-    /// <summary>The next byte, or -1 at the end of the text.</summary>
-    private readonly int Next => _position < _text.Length ? _text[_position] : -1;
-
-    /// <exception cref="UpdateRefusedException">The text is malformed, too large or nested too deeply.</exception>
-    public static JsonValue Parse(ReadOnlyMemory<byte> text, UpdateFailure ifMalformed = UpdateFailure.NotJson)
+    private JsonParser(ReadOnlySpan<byte> text, bool isPatch, JsonWork work)
     {
         if (text.Length > UpdateLimits.JsonBytesMax)
             throw new UpdateRefusedException(UpdateFailure.JsonTooLarge, text.Length);
-        var parser = new JsonParser(text.Span, ifMalformed);
-        parser.SkipWhitespace();
-        parser.ReadValue(parser._position, depth: 0);
-        parser.Require(parser.Next == -1);
-        return new JsonValue(text, parser._tokens, 0);
+        work.ScannedBytes += text.Length;
+        _text = [.. text, 0];
+        _members = new MemberTable(_text);
+        (_ifMalformed, _ends) =
+            isPatch ? (UpdateFailure.InvalidPatch, new int[text.Length]) : (UpdateFailure.NotJson, null);
+        var end = ReadValue(_text, SkipWhitespace(_text, 0), depth: 0);
+        if (end != text.Length) throw Malformed(end);
+    }
+
+    /// <exception cref="UpdateRefusedException">The text is malformed, too large or nested too deeply.</exception>
+    public static JsonText ParseDocument(ReadOnlySpan<byte> text, JsonWork work) =>
+        new(new JsonParser(text, isPatch: false, work)._text, text.Length, work);
+
+    /// <inheritdoc cref="ParseDocument"/>
+    public static IndexedJson ParsePatch(ReadOnlySpan<byte> text, JsonWork work)
+    {
+        var parser = new JsonParser(text, isPatch: true, work);
+        return new IndexedJson(parser._text, text.Length, work, parser._members, parser._ends!);
     }
 
     /// <summary>Reads a value and the whitespace after it.</summary>
-    private void ReadValue(int itemStart, int depth)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int ReadValue(byte[] text, int at, int depth) => SkipWhitespace(text, text[at] switch
     {
-        var (index, start) = (_tokens.Count, _position);
-        _tokens.Add(default);
-        if (Take('{')) ReadItems('}', new HashSet<string>(StringComparer.Ordinal), depth + 1);
-        else if (Take('[')) ReadItems(']', names: null, depth + 1);
-        else if (Next == '"') ReadString();
-        else if (!Take("true"u8) && !Take("false"u8) && !Take("null"u8)) ReadNumber();
-        _tokens[index] = new JsonToken(itemStart, start, _position, _tokens.Count);
-        SkipWhitespace();
-    }
+        (byte)'{' or (byte)'[' => ReadItems(text, at, depth + 1),
+        (byte)'"' => ReadString(text, at),
+        > (byte)'9' => ReadLiteral(text, at),
+        _ => ReadNumber(text, at),
+    });
 
-    private void ReadItems(char closing, HashSet<string>? names, int depth)
+    private int ReadItems(byte[] text, int start, int depth)
     {
         if (depth > UpdateLimits.JsonDepthMax) throw new UpdateRefusedException(UpdateFailure.JsonTooDeep);
-        SkipWhitespace();
-        if (Take(closing)) return;
-        do
+        var (closing, first) = (text[start] == '{' ? '}' : ']', SkipWhitespace(text, start + 1));
+        var at = first;
+        for (var hasItem = text[at] != closing; hasItem;)
         {
-            SkipWhitespace();
-            var itemStart = _position;
-            if (names is not null)
+            if (closing == '}')
             {
-                ReadString();
-                Require(names.Add(JsonStrings.Decode(_text[itemStart..])));
-                SkipWhitespace();
-                Require(Take(':'));
-                SkipWhitespace();
+                var end = ReadString(text, at);
+                if (at != first && !_members.TryAdd(first, at)) throw Malformed(end);
+                at = SkipWhitespace(text, end);
+                at = text[at] == ':' ? SkipWhitespace(text, at + 1) : throw Malformed(at);
             }
-            ReadValue(itemStart, depth);
+            at = ReadValue(text, at, depth);
+            hasItem = text[at] == ',';
+            if (hasItem) at = SkipWhitespace(text, at + 1);
         }
-        while (Take(','));
-        Require(Take(closing));
+        if (text[at] != closing) throw Malformed(at);
+        if (_ends is not null) _ends[start] = at + 1;
+        return at + 1;
     }
 
-    private void ReadString()
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int ReadString(byte[] text, int at)
     {
-        Require(Take('"'));
-        while (!Take('"'))
-        {
-            Require(Next >= ' ');
-            if (Take('\\')) ReadEscape();
-            else if (Next < 0x80) _position++;
-            else
-            {
-                Require(Rune.DecodeFromUtf8(_text[_position..], out _, out var length) == OperationStatus.Done);
-                _position += length;
-            }
-        }
+        if (text[at] != '"') throw Malformed(at);
+        for (at++; text[at] is not (byte)'"' and var next;)
+            at = next is >= (byte)' ' and < 0x80 and not (byte)'\\' ? at + 1 : ReadSpecialCharacter(text, at);
+        return at + 1;
     }
 
-    private void ReadEscape()
+    private int ReadSpecialCharacter(byte[] text, int at)
     {
-        if (Take('u'))
-        {
-            for (var i = 0; i < 4; i++, _position++) Require(char.IsAsciiHexDigit((char)Next));
-            return;
-        }
-        Require(JsonStrings.Escapes.Contains((char)Next, StringComparison.Ordinal));
-        _position++;
+        if (text[at] != '\\')
+            return Rune.DecodeFromUtf8(text.AsSpan(at), out _, out var length) == OperationStatus.Done && length > 1
+                ? at + length : throw Malformed(at);
+        if (text[++at] != 'u')
+            return JsonStrings.Escapes.Contains((char)text[at], StringComparison.Ordinal)
+                ? at + 1 : throw Malformed(at);
+        for (var digit = at + 1; digit <= at + 4; digit++)
+            if (!char.IsAsciiHexDigit((char)text[digit])) throw Malformed(digit);
+        return at + 5;
     }
 
-    private void ReadNumber()
+    private int ReadLiteral(byte[] text, int at)
     {
-        Take('-');
-        if (!Take('0')) ReadDigits();
-        if (Take('.')) ReadDigits();
-        if (!Take('e') && !Take('E')) return;
-        if (!Take('+')) Take('-');
-        ReadDigits();
+        var literal = text[at] == 't' ? "true"u8 : text[at] == 'f' ? "false"u8 : "null"u8;
+        return text.AsSpan(at).StartsWith(literal) ? at + literal.Length : throw Malformed(at);
     }
 
-    private void ReadDigits()
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int ReadNumber(byte[] text, int at)
     {
-        Require(Next is >= '0' and <= '9');
-        while (Next is >= '0' and <= '9') _position++;
+        if (text[at] == '-') at++;
+        at = text[at] == '0' ? at + 1 : ReadDigits(text, at);
+        if (text[at] == '.') at = ReadDigits(text, at + 1);
+        if (text[at] is not ((byte)'e' or (byte)'E')) return at;
+        return ReadDigits(text, text[at + 1] is (byte)'+' or (byte)'-' ? at + 2 : at + 1);
     }
 
-    private void SkipWhitespace()
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int ReadDigits(byte[] text, int start)
     {
-        while (Next is ' ' or '\t' or '\n' or '\r') _position++;
+        var at = start;
+        while (char.IsAsciiDigit((char)text[at])) at++;
+        return at > start ? at : throw Malformed(at);
     }
 
-    private bool Take(char expected)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int SkipWhitespace(byte[] text, int at)
     {
-        if (Next != expected) return false;
-        _position++;
-        return true;
+        while (text[at] is <= (byte)' ' and ((byte)' ' or (byte)'\t' or (byte)'\n' or (byte)'\r')) at++;
+        return at;
     }
 
-    private bool Take(ReadOnlySpan<byte> expected)
-    {
-        if (!_text[_position..].StartsWith(expected)) return false;
-        _position += expected.Length;
-        return true;
-    }
-
-    private readonly void Require(bool isValid)
-    {
-        if (!isValid) throw new UpdateRefusedException(_ifMalformed, _position);
-    }
+    private UpdateRefusedException Malformed(int at) => new(_ifMalformed, at) { Flaw = ValueFlaws.OfJson(_text) };
 }

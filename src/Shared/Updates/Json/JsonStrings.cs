@@ -1,31 +1,47 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace KvStore.Shared.Updates.Json;
 
-/// <summary>Decodes and encodes JSON strings.</summary>
+/// <summary>
+/// Decodes, encodes and compares JSON strings. Each argument in UTF-8 starts with the opening quote of a valid string,
+/// and may continue after its closing quote.
+/// </summary>
 internal static class JsonStrings
 {
     /// <summary>The characters that may follow a backslash, other than 'u'.</summary>
     public const string Escapes = "\"\\/bfnrt";
     private const string Unescaped = "\"\\/\b\f\n\r\t";
+    private const int End = -1;
 
-    /// <param name="text">Text that starts with the opening quote of a valid string.</param>
+    /// <summary>A number that callers cannot know, so that they cannot choose names with colliding hashes.</summary>
+    private static readonly ulong ProcessSeed = (ulong)HashCode.Combine(1) << 32 | (uint)HashCode.Combine(2);
+
     public static string Decode(ReadOnlySpan<byte> text)
     {
-        StringBuilder? decoded = null;
-        for (text = text[1..]; ;)
+        var decoded = new StringBuilder();
+        for (int offset = 1, next; (next = Read(text, ref offset)) != End;)
         {
-            var stop = text.IndexOfAny((byte)'"', (byte)'\\');
-            var plain = Encoding.UTF8.GetString(text[..stop]);
-            if (text[stop] == '"') return decoded is null ? plain : decoded.Append(plain).ToString();
-            var escape = (char)text[stop + 1];
-            (decoded ??= new()).Append(plain).Append(escape == 'u'
-                ? (char)ushort.Parse(text.Slice(stop + 2, 4), NumberStyles.AllowHexSpecifier,
-                    CultureInfo.InvariantCulture)
-                : Unescaped[Escapes.IndexOf(escape, StringComparison.Ordinal)]);
-            text = text[(stop + (escape == 'u' ? 6 : 2))..];
+            if (next <= char.MaxValue) decoded.Append((char)next);
+            else decoded.Append(char.ConvertFromUtf32(next));
         }
+        return decoded.ToString();
+    }
+
+    public static bool AreEqual(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b)
+    {
+        for (int i = 1, j = 1, next; (next = Read(a, ref i)) == Read(b, ref j);)
+            if (next == End) return true;
+        return false;
+    }
+
+    /// <summary>Returns the same hash for equal strings and seeds, but only within one process.</summary>
+    public static ulong Hash(ReadOnlySpan<byte> text, int seed)
+    {
+        var hash = Mix(ProcessSeed, seed);
+        for (int offset = 1, next; (next = Read(text, ref offset)) != End;) hash = Mix(hash, next);
+        return hash;
     }
 
     /// <summary>Escapes only quotes, backslashes, control characters and unpaired surrogates.</summary>
@@ -42,4 +58,38 @@ internal static class JsonStrings
         }
         return Encoding.UTF8.GetBytes(encoded.Append('"').ToString());
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ulong Mix(ulong hash, int value)
+    {
+        hash = (hash + (uint)value) * 0x9E3779B97F4A7C15;
+        return hash ^ hash >> 32;
+    }
+
+    /// <summary>Reads the next code point or unpaired surrogate, or returns <see cref="End"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int Read(ReadOnlySpan<byte> text, ref int offset)
+    {
+        var first = text[offset];
+        var (next, length) = first is (byte)'\\' or >= 0x80
+            ? ReadLong(text[offset..]) : (first == '"' ? End : first, 1);
+        offset += length;
+        return next;
+    }
+
+    private static (int CodePoint, int Length) ReadLong(ReadOnlySpan<byte> text)
+    {
+        if (text[0] != '\\')
+        {
+            Rune.DecodeFromUtf8(text, out var rune, out var length);
+            return (rune.Value, length);
+        }
+        if (text[1] != 'u') return (Unescaped[Escapes.IndexOf((char)text[1], StringComparison.Ordinal)], 2);
+        var unit = ParseHex(text[2..6]);
+        return char.IsHighSurrogate(unit) && text[6..].StartsWith("\\u"u8) && ParseHex(text[8..12]) is var low
+            && char.IsLowSurrogate(low) ? (char.ConvertToUtf32(unit, low), 12) : (unit, 6);
+    }
+
+    private static char ParseHex(ReadOnlySpan<byte> digits) =>
+        (char)ushort.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 }

@@ -3,50 +3,49 @@ namespace KvStore.Shared.Updates.Json;
 /// <summary>One validated operation of a JSON Patch (RFC 6902).</summary>
 /// <param name="Index">The operation's index in the patch.</param>
 /// <param name="Name">The member "op".</param>
-/// <param name="Path">The decoded segments of the member "path".</param>
-/// <param name="From">The decoded segments of the member "from", or none if the operation does not use it.</param>
-/// <param name="Value">The member "value", which is valid only if the operation uses it.</param>
-internal sealed record PatchOperation(int Index, string Name, string[] Path, string[] From, JsonValue Value)
+/// <param name="Path">The member "path", which is a JSON Pointer (RFC 6901).</param>
+/// <param name="From">The member "from", or an empty pointer if the operation does not use it.</param>
+/// <param name="Value">The offset of the member "value" in the patch, if the operation uses it.</param>
+internal sealed record PatchOperation(int Index, string Name, string Path, string From, int Value)
 {
     /// <exception cref="UpdateRefusedException">The patch is malformed or exceeds a limit.</exception>
-    public static List<PatchOperation> ParseAll(ReadOnlyMemory<byte> text)
+    public static List<PatchOperation> ParseAll(IndexedJson patch)
     {
-        var patch = JsonParser.Parse(text, UpdateFailure.InvalidPatch);
-        if (!patch.IsArray) throw Invalid(patch);
-        if (patch.Items().Count() is > UpdateLimits.PatchOperationsMax and var count)
+        if (!patch.IsArray(patch.Root)) throw Invalid(patch.Root);
+        var operations = patch.ItemsOf(patch.Root);
+        if (operations.Count() is > UpdateLimits.PatchOperationsMax and var count)
             throw new UpdateRefusedException(UpdateFailure.TooManyPatchOperations, count);
-        return [.. patch.Items().Select(Parse)];
+        return [.. operations.Select((operation, index) => Parse(patch, operation.Value, index))];
     }
 
-    private static PatchOperation Parse(JsonValue operation, int index)
+    private static PatchOperation Parse(IndexedJson patch, int operation, int index)
     {
-        var (name, path) = (StringOf(operation, "op"), PointerOf(operation, "path"));
-        var (from, value) = (name is "move" or "copy" ? PointerOf(operation, "from") : [], operation.Member("value"));
+        var (name, path) = (StringOf(patch, operation, "\"op\""u8), PointerOf(patch, operation, "\"path\""u8));
+        var from = name is "move" or "copy" ? PointerOf(patch, operation, "\"from\""u8) : "";
+        var value = patch.Find(operation, "\"value\""u8);
         var isValid = name switch
         {
             "add" or "replace" or "test" => value is not null,
             "remove" => path.Length > 0,
             // A value cannot be moved into itself.
-            "move" => from.Length >= path.Length || !path.Take(from.Length).SequenceEqual(from),
+            "move" => !path.StartsWith(from + "/", StringComparison.Ordinal),
             _ => name == "copy",
         };
         return isValid ? new(index, name, path, from, value.GetValueOrDefault()) : throw Invalid(operation);
     }
 
-    private static string StringOf(JsonValue operation, string member) =>
-        operation.Member(member) is { IsString: true } value
-            ? JsonStrings.Decode(value.Bytes) : throw Invalid(operation);
+    private static string StringOf(IndexedJson patch, int operation, ReadOnlySpan<byte> member) =>
+        patch.Find(operation, member) is { } value && patch.IsString(value)
+            ? JsonStrings.Decode(patch.BytesOf(value)) : throw Invalid(operation);
 
-    /// <summary>Splits a JSON Pointer (RFC 6901) into its segments.</summary>
-    private static string[] PointerOf(JsonValue operation, string member)
+    private static string PointerOf(IndexedJson patch, int operation, ReadOnlySpan<byte> member)
     {
-        var pointer = StringOf(operation, member);
+        var pointer = StringOf(patch, operation, member);
         if (pointer is not ([] or ['/', ..])) throw Invalid(operation);
         for (var i = 0; i < pointer.Length; i++)
             if (pointer.AsSpan(i) is ['~', ..] and not [_, '0' or '1', ..]) throw Invalid(operation);
-        return [.. pointer.Split('/').Skip(1).Select(segment =>
-            segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))];
+        return pointer;
     }
 
-    private static UpdateRefusedException Invalid(JsonValue part) => new(UpdateFailure.InvalidPatch, part.Start);
+    private static UpdateRefusedException Invalid(int offset) => new(UpdateFailure.InvalidPatch, offset);
 }
