@@ -18,7 +18,8 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// Within a window, a grant is one atomic update (<see cref="KvUpdate"/>), so requests do not conflict. Waiters are not
-/// served in any particular order.
+/// served in any particular order. From cluster version 3 on, the key expires with its window, so an unused limiter
+/// leaves nothing behind.
 /// </para>
 /// </remarks>
 /// <example>
@@ -132,11 +133,13 @@ public sealed class KvRateLimiter
     private async Task<KvRateLimit?> TryCountAsync(RateLimitWindow window, int permits,
         CancellationToken cancellationToken)
     {
-        var increment = KvUpdate.Increment(permits, maximum: Permits).WithLabel(window.Label);
+        var increment = KvOperation.Update(_key, KvUpdate.Increment(permits, maximum: Permits).WithLabel(window.Label));
+        // Clients up to release 0.5.0 store the key without a TTL. A TTL that starts now outlasts their window.
+        if (_environment.SupportsKeyTtl) increment = increment.WithTimeToLive(Window).KeepingTimeToLive();
         try
         {
             var result = await _client.Transaction().When(KvCompare.Exists(_key))
-                .Then(KvOperation.Update(_key, increment)).CommitAsync(null, cancellationToken).ConfigureAwait(false);
+                .Then(increment).CommitAsync(null, cancellationToken).ConfigureAwait(false);
             if (!result.Succeeded) return null;
             var given = (int)result.Update(0).Number;
             _seen = window with { Given = given };
@@ -162,8 +165,10 @@ public sealed class KvRateLimiter
             .GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key }, cancellationToken)
             .ConfigureAwait(false);
         var expected = closed is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
+        // The TTL starts after the lease, so it cannot close the window early.
+        var options = _environment.SupportsKeyTtl ? new KvWriteOptions { TimeToLive = Window } : null;
         var result = await _client
-            .CompareAndSwapAsync(_key, expected, RateLimitWindow.Format(lease, permits), null, cancellationToken)
+            .CompareAndSwapAsync(_key, expected, RateLimitWindow.Format(lease, permits), options, cancellationToken)
             .ConfigureAwait(false);
         _openings++;
         return result.Swapped;

@@ -62,6 +62,23 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Matches($"^limits/l=(?!{second.Value:x} )[0-9a-f]+ 1$", await StoredAsync());
     }
 
+    [Theory]
+    [InlineData(2u)]
+    [InlineData(4u)]
+    [InlineData(5u)]
+    public async Task The_key_of_a_limiter_expires_with_its_window_even_if_an_earlier_release_wrote_it(uint version)
+    {
+        await using var client = Connect(version);
+        await StoreAsync($"{(await Client.Leases.GrantUnattendedAsync(Hour)).Value:x} 1", "limits/earlier");
+        foreach (var name in (string[])["new", "earlier"])
+        {
+            await new KvRateLimiter(client, name, 5, Hour).AcquireAsync();
+            var timeToLive = (await Client.GetAsync($"limits/{name}"))!.Value.TimeToLive;
+            if (version < 3) Assert.Null(timeToLive);
+            else Assert.InRange(timeToLive.GetValueOrDefault(), Hour / 2, 2 * Hour);
+        }
+    }
+
     [Fact]
     public async Task Concurrent_callers_of_one_limiter_open_a_window_with_one_lease()
     {
