@@ -87,6 +87,12 @@ public sealed class KvUpdate
         new(new(Message) { InitialTtlMs = KeyTtl.ToMilliseconds(timeToLive) });
 
     /// <summary>
+    /// Returns a copy of this update whose result has an empty <see cref="Transactions.KvUpdateResult.Value"/>, so that
+    /// a small patch does not return a large document. It requires cluster version 6.
+    /// </summary>
+    public KvUpdate WithoutValue() => new(new(Message) { OmitValue = true });
+
+    /// <summary>
     /// Returns a copy of this increment for a stored value that consists of a fixed text prefix (the label) followed by
     /// the integer.
     /// </summary>

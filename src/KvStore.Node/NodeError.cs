@@ -67,6 +67,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         RefusalCode.DuplicateKey => NodeErrorReason.DuplicateKey,
         RefusalCode.NoValueToKeep or RefusalCode.NoLeaseToKeep => NodeErrorReason.KeyNotFound,
         RefusalCode.IdempotencyKeyReused => NodeErrorReason.IdempotencyKeyReused,
+        RefusalCode.ResultDiscarded => NodeErrorReason.ResultDiscarded,
         RefusalCode.Migrating => NodeErrorReason.Migrating,
         RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
         _ => NodeErrorReason.Other,

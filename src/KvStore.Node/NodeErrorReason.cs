@@ -35,6 +35,8 @@ public enum NodeErrorReason
     SessionElsewhere = 14,
     /// <summary>An idempotency key of the HTTP API was already used for a different request.</summary>
     IdempotencyKeyReused = 30,
+    /// <summary>A request with an idempotency key was executed, but its large result is no longer available.</summary>
+    ResultDiscarded = 31,
     /// <summary>An update found a value that is not a decimal 64-bit integer.</summary>
     NotAnInteger = 40,
     /// <summary>The result of an update would overflow a 64-bit integer.</summary>

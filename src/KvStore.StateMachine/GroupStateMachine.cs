@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
@@ -255,6 +256,7 @@ public sealed class GroupStateMachine
         }
         if (payload.GroupCommandsCount > 0) ApplyGroupCommands(payload, entry.Index, results);
         _sessions.Evict();
+        if (ClusterFeature.SmallStoredResults.IsEnabledAt(_entry.ClusterVersion)) _sessions.ShrinkLargeResults();
         _leases.EndEntry();
         Expiries.Publish();
         _locks.Publish();

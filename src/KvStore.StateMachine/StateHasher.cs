@@ -25,6 +25,7 @@ internal enum StateChangeKind : byte
     RecordAt = 11,
     TombstoneAt = 12,
     Response = 13,
+    ResultsShrunk = 14,
     LeaseGranted = 20,
     LeaseRenewed = 21,
     LeaseEnded = 22,

@@ -115,7 +115,7 @@ public sealed class TransactionTests
             StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("swap a/1", "an operation must start with get, put, del, incr, min, max, put-next, patch or merge")]
+    [InlineData("swap a/1", "an operation must start with get, put, del, incr, min, max, numbered-put, patch or merge")]
     [InlineData("put a/1 'x", "the closing quote is missing")]
     [InlineData("del 'a'z", "quotes must enclose a whole argument")]
     [InlineData("del a\"z\"", "quotes must enclose a whole argument")]

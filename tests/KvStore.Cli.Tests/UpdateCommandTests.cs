@@ -14,6 +14,8 @@ public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNo
         await ExpectAsync(0, "-1\n", "update", "min", "n", "-1");
         Assert.NotEqual("none\n", (await CliRun.OfAsync(["ttl", "n"], node.Endpoint)).Output);
         await ExpectAsync(0, "e/00000000000000000001\n", "update", "put-next", "s", "e/", "v");
+        await ExpectAsync(0, "e/00000000000000000002\n", "update", "numbered-put", "s", "e/", "v");
+        await ExpectAsync(0, "", "update", "merge", "d", """{"a":0}""", "--no-value");
         await ExpectAsync(0, "{\"a\":1}\n", "update", "merge", "d", """{"a":1}""");
         await ExpectAsync(0, "{}\n", "update", "patch", "d", """[{"op":"remove","path":"/a"}]""");
         await ExpectAsync(4, "", "update", "patch", "d", """[{"op":"test","path":"","value":1}]""");
@@ -31,14 +33,30 @@ public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNo
             min t/low -5
             max t/high 5
             put-next t/s t/e/ v
+            numbered-put t/r t/f/ v
+            merge t/c {} --no-value
             merge t/d '{"a": 1}'
             """;
         var run = await CliRun.OfAsync(["txn"], node.Endpoint, script);
-        Assert.Equal(["t/n\t9", "t/low\t-5", "t/high\t5", "t/e/00000000000000000001\t1", "t/d\t{\"a\": 1}"],
+        Assert.Equal(["t/n\t9", "t/low\t-5", "t/high\t5", "t/e/00000000000000000001\t1",
+            "t/f/00000000000000000001\t1", "t/c", "t/d\t{\"a\": 1}"],
             run.Output.Split("update\n  ").Skip(1).Select(line => line.TrimEnd()));
         await ExpectAsync(4, "", "txn", "--when", "int(t/n) < 10", "--then", "incr t/n --max 9");
         await ExpectAsync(2, "", "txn", "--then", "incr t/n x");
         await ExpectAsync(2, "", "txn", "--then", "put-next t/s t/e/");
+    }
+
+    [Fact]
+    public async Task The_newline_of_echo_is_named()
+    {
+        const string cause = "integer, because it ends with a newline";
+        await CliRun.OfAsync(["put", "echoed", "-"], node.Endpoint, "5\n");
+        var update = await ExpectAsync(1, "", "update", "incr", "echoed");
+        Assert.StartsWith("kvctl: update of 'echoed': the value is not", update, StringComparison.Ordinal);
+        var condition = await CliRun.OfAsync(["txn", "--when", "int(echoed) = 5"], node.Endpoint);
+        Assert.Equal(4, condition.ExitCode);
+        Assert.All([update, condition.Error, await ExpectAsync(1, "", "incr", "echoed")],
+            error => Assert.Contains(cause, error, StringComparison.Ordinal));
     }
 
     /// <returns>The command's standard error.</returns>

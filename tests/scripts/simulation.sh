@@ -29,6 +29,7 @@ simulate 2 --move-ranges --from 21 --seconds 15 --workload cross --clients 28
 simulate 1 --move-ranges --from 41 --seconds 20 --workload watch --clients 6
 simulate 2 --move-ranges --from 61 --seconds 20 --workload late-requests
 simulate 1 --move-ranges --seconds 20 --workload idempotency-keys
+simulate 1 --move-ranges --seconds 20 --workload large-results
 simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 1 --move-ranges --seconds 15 --workload load --clients 4
 simulate 2 --seconds 20 --workload reclaim --clients 4

@@ -25,7 +25,8 @@ internal static class TransactionCommand
                        put KEY VALUE [--lease ID] [--ttl TIME] [--keep-ttl] [--prev]
                        del KEY [END] [--prefix] [--prev]
           updates:     incr KEY [DELTA] [--min N] [--max N]   min KEY N   max KEY N
-                       put-next COUNTER PREFIX VALUE   patch KEY JSON   merge KEY JSON
+                       numbered-put COUNTER PREFIX VALUE
+                       patch KEY JSON [--no-value]   merge KEY JSON [--no-value]
                        each with [--lease ID] [--ttl TIME] [--initial-ttl TIME], as in kvctl update
         Put text that contains spaces or operators in double quotes. The escapes are \\ \" \n \t and \xHH.
         Text in single quotes is taken literally. Lines that start with # are comments.
@@ -74,6 +75,7 @@ internal static class TransactionCommand
         if (options.AcrossRanges) transaction.AcrossRanges();
         var result = await transaction.CommitAsync(options.Write, cancellationToken);
         context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
+        if (result.Warning is { } warning) context.Console.Error.WriteLine($"kvctl: {warning}");
         if ((result.Succeeded ? script.Then : script.Else).Count == 0)
             context.Console.Error.WriteLine("kvctl: no operation was executed, because the "
                 + $"{(result.Succeeded ? "then" : "else")} branch is empty");

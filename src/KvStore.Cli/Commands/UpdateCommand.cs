@@ -62,9 +62,10 @@ internal static class UpdateCommand
             Description = "The prefix of the new key, which is followed by the number with 20 digits",
         };
         var value = InputArgument("VALUE");
-        var command = CommandBuilder.New("put-next",
+        var command = CommandBuilder.New("numbered-put",
             "Increments the counter KEY, stores a value under its new number, and prints the new key. The TTL and "
-            + "lease options apply to the new key.", "kvctl update put-next log/last log/entry/ started");
+            + "lease options apply to the new key.", "kvctl update numbered-put log/last log/entry/ started");
+        command.Aliases.Add("put-next");
         return Runs(builder, command, [prefix, value], async (parsed, context, token) => KvUpdate.NumberedPut(
             context.Keys.Read(parsed.GetValue(prefix)!), await ReadAsync(parsed.GetValue(value)!, context, token)));
     }
@@ -72,8 +73,16 @@ internal static class UpdateCommand
     private static Command Patch(CommandBuilder builder, Command command, Func<KvBytes, KvUpdate> create)
     {
         var patch = InputArgument("PATCH");
-        return Runs(builder, command, [patch],
-            async (parsed, context, token) => create(await ReadAsync(parsed.GetValue(patch)!, context, token)));
+        var noValue = new Option<bool>("--no-value")
+        {
+            Description = "Do not return the new document; requires cluster version 6",
+        };
+        command.Add(noValue);
+        return Runs(builder, command, [patch], async (parsed, context, token) =>
+        {
+            var update = create(await ReadAsync(parsed.GetValue(patch)!, context, token));
+            return parsed.GetValue(noValue) ? update.WithoutValue() : update;
+        });
     }
 
     private static BytesArgument<string> InputArgument(string name) =>
@@ -129,7 +138,9 @@ internal static class UpdateCommand
         context.Print(new CommandOutput
         {
             Columns = fields.Columns, Rows = fields.Rows, IsList = false,
-            Text = (byte[])[.. new TerminalText(context.Console).Block(shown.Span), (byte)'\n'],
+            // Only an omitted document is empty.
+            Text = shown.Length == 0
+                ? [] : (byte[])[.. new TerminalText(context.Console).Block(shown.Span), (byte)'\n'],
         });
         return ExitCode.Ok;
     }

@@ -92,9 +92,9 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "get" => Get(arguments),
             "put" => Put(arguments),
             "del" => Delete(arguments),
-            "incr" or "min" or "max" or "put-next" or "patch" or "merge" => Update(arguments),
+            "incr" or "min" or "max" or "numbered-put" or "put-next" or "patch" or "merge" => Update(arguments),
             _ => throw Bad(line,
-                "an operation must start with get, put, del, incr, min, max, put-next, patch or merge"),
+                "an operation must start with get, put, del, incr, min, max, numbered-put, patch or merge"),
         };
     }
 
@@ -118,13 +118,13 @@ internal sealed class TransactionScript(KeyEncoding keys)
             case "min" or "max":
                 var number = Optional(arguments.TakeLast(1)) ?? throw Bad(arguments.Line, "the number is missing");
                 return arguments.Verb == "min" ? KvUpdate.KeepMinimum(number) : KvUpdate.KeepMaximum(number);
-            case "put-next":
+            case "numbered-put" or "put-next":
                 var (prefix, value) = arguments.TakePrefixAndValue();
                 return KvUpdate.NumberedPut(prefix, value);
-            case "patch":
-                return KvUpdate.JsonPatch(arguments.TakeValue());
             default:
-                return KvUpdate.JsonMergePatch(arguments.TakeValue());
+                var (omitsValue, json) = (arguments.Flag("--no-value"), arguments.TakeValue());
+                var patch = arguments.Verb == "patch" ? KvUpdate.JsonPatch(json) : KvUpdate.JsonMergePatch(json);
+                return omitsValue ? patch.WithoutValue() : patch;
         }
 
         long? Optional(Token? token) => token is { } given ? Integer(given, arguments.Line) : null;

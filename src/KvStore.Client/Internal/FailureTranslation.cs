@@ -1,4 +1,5 @@
 using System.Text;
+using Google.Protobuf;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 
@@ -20,7 +21,7 @@ internal static class FailureTranslation
                 or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;
         var unknown = operation.IsWrite
             && (failure.OutcomeUnknown || (operation.MayBeApplied && !fromApply) || failure.Code == ErrorCode.Internal);
-        return ToException(failure, $"{Name(operation)}: {failure.Message}",
+        return ToException(failure, Describe(operation, failure.Message),
             unknown ? KvOutcome.Unknown : KvOutcome.NotApplied);
     }
 
@@ -95,6 +96,31 @@ internal static class FailureTranslation
     public static string Seconds(TimeSpan time) =>
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 
+    /// <summary>A single update is sent as a transaction, whose structure means nothing to the caller.</summary>
+    private static string Describe(Operation operation, string error)
+    {
+        const string path = "success[0].";
+        if (!IsSingleUpdate(operation) || error.IndexOf(path, StringComparison.Ordinal) is not (>= 0 and var start))
+            return $"{Name(operation)}: {error}";
+        var cause = error[(start + path.Length)..];
+        return cause.StartsWith("update of ", StringComparison.Ordinal) ? cause : $"{Name(operation)}: {cause}";
+    }
+
+    private static bool IsSingleUpdate(Operation operation)
+    {
+        try
+        {
+            return operation.Kind == OperationKind.Transaction
+                && TransactionRequest.Parser.ParseFrom(operation.Value.Span)
+                    is { Compares: [], Success: [{ Put.Update: not null }], Failure: [] };
+        }
+        // The client has serialized the transaction itself, so it can only be nested too deeply for the parser.
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
+
     private static string Name(Operation operation)
     {
         var verb = operation.Kind switch
@@ -103,7 +129,7 @@ internal static class FailureTranslation
             OperationKind.Put => "put",
             OperationKind.Delete => "delete",
             OperationKind.CompareAndSwap => "compare-and-swap",
-            OperationKind.Transaction => "transaction at",
+            OperationKind.Transaction => IsSingleUpdate(operation) ? "update of" : "transaction at",
             OperationKind.Load => "load from",
             _ => "increment",
         };

@@ -1,3 +1,4 @@
+using KvStore.Shared.Updates;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
@@ -9,6 +10,12 @@ namespace KvStore.Client.Transactions;
 /// <param name="Results">One result for each operation that ran, in order.</param>
 public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOnlyList<KvOperationResult> Results)
 {
+    /// <summary>
+    /// Explains an integer condition that was false because the stored value is not an integer, or is null. It covers
+    /// nested transactions too, and requires cluster version 6.
+    /// </summary>
+    public string? Warning { get; init; }
+
     /// <summary>Returns the result of the get at an index of the branch that ran.</summary>
     /// <exception cref="InvalidOperationException">The branch has no get at that index.</exception>
     public KvGetResult Get(int index) => At<KvGetResult>(index);
@@ -32,7 +39,19 @@ public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOn
     internal static KvTransactionResult Parse(byte[] response, ulong revision)
     {
         var message = V1.TransactionResponse.Parser.ParseFrom(response);
-        return new KvTransactionResult(message.Succeeded, revision, KvOperationResult.Of(message.Results));
+        return new KvTransactionResult(message.Succeeded, revision, KvOperationResult.Of(message.Results))
+        {
+            Warning = WarningOf(message),
+        };
+    }
+
+    private static string? WarningOf(V1.TransactionResponse response)
+    {
+        if (response.NonInteger is { } cause) return ValueFlaws.DescribeCondition(cause.Compare, (ValueFlaw)cause.Flaw);
+        for (var i = 0; i < response.Results.Count; i++)
+            if (response.Results[i].Transaction is { } nested && WarningOf(nested) is { } warning)
+                return FormattableString.Invariant($"in the nested transaction at index {i}, {warning}");
+        return null;
     }
 
     private T At<T>(int index) where T : KvOperationResult =>

@@ -203,6 +203,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     /// </summary>
     private static ClusterFeature? NewestFeatureOf(ValidatedCommands commands) => commands switch
     {
+        { OmitsValues: true } => ClusterFeature.OmittedValues,
         { UsesUpdates: true } => ClusterFeature.AtomicUpdates,
         { UsesLoad: true } => ClusterFeature.Loads,
         { UsesTurn: true } => ClusterFeature.Turns,

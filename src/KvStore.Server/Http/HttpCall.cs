@@ -7,6 +7,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
 using KvStore.Server.Pipeline;
+using KvStore.Shared.Versions;
 using Microsoft.AspNetCore.Http;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Leases;
@@ -81,6 +82,8 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
         (http.Response.ContentType, http.Response.ContentLength) = (contentType, body.Length);
         return http.Response.Body.WriteAsync(body).AsTask();
     }
+
+    public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(backend.Ranges.Map.ClusterVersion);
 
     public void SendNoContent() => http.Response.StatusCode = StatusCodes.Status204NoContent;
 

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Requests;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Keys;
@@ -19,6 +20,12 @@ internal static class CommandResponses
         CommandStatus.EpochNotMatch =>
             new NodeError(NodeErrorCode.EpochNotMatch,
                 "this group does not hold the range at that epoch; the write was not applied"),
+        // The session still exists, so a client must not react by opening a new one.
+        CommandStatus.SessionExpired when result.Response is { Length: > 0 } =>
+            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "the result is no longer stored") with
+            {
+                OutcomeUnknown = true,
+            },
         CommandStatus.SessionExpired =>
             new NodeError(NodeErrorCode.SessionExpired,
                 "the client session has expired or the result was already acknowledged; if this write was sent before, "
@@ -28,7 +35,7 @@ internal static class CommandResponses
             },
         CommandStatus.NotANumber =>
             new NodeError(NodeErrorCode.FailedPrecondition,
-                "increment: the value is not a decimal 64-bit integer, or the sum would overflow; nothing changed"),
+                $"increment: {ExplainFailedIncrement(result.Current.GetValueOrDefault().Value.Span)}; nothing changed"),
         CommandStatus.Fenced =>
             NodeError.OfRefusal(NodeErrorCode.Fenced, result,
                 "the fencing token does not belong to the lock's current holder; nothing changed"),
@@ -160,4 +167,8 @@ internal static class CommandResponses
         Lease = value.Lease,
         TtlMs = ttlMilliseconds,
     };
+
+    private static string ExplainFailedIncrement(ReadOnlySpan<byte> value) => DecimalInteger.TryParse(value, out _)
+        ? "the sum would overflow a 64-bit integer"
+        : "the value is not a decimal 64-bit integer" + ValueFlaws.Explain(ValueFlaws.OfInteger(value));
 }

@@ -80,6 +80,12 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>CompareAndSwap after a mismatch: the remaining TTL of <see cref="Current"/>.</summary>
     internal ulong RemainingTtlMilliseconds { get => (ulong)Number; init => Number = (long)value; }
 
+    /// <summary>
+    /// A transaction's result in a named session: its values have been replaced by digests. Only
+    /// <see cref="Sessions.LargeResults.Restore"/> may read its response.
+    /// </summary>
+    internal bool HasDigests { get => Number != 0 && _content is byte[]; init => Number = value ? 1 : 0; }
+
     // Group commands
 
     /// <summary>Whether the command changed anything. This is the default meaning of the flag.</summary>

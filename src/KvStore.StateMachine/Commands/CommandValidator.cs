@@ -27,7 +27,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512,
+        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512, OmittedValue = 1024,
     }
 
     /// <returns>Null if the commands are valid.</returns>
@@ -69,7 +69,7 @@ public static class CommandValidator
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
             UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
             DeletesIntervals = (features & Features.IntervalDelete) != 0, UsesLoad = (features & Features.Load) != 0,
-            UsesUpdates = (features & Features.Update) != 0,
+            UsesUpdates = (features & Features.Update) != 0, OmitsValues = (features & Features.OmittedValue) != 0,
         };
         return null;
     }
@@ -162,6 +162,7 @@ public static class CommandValidator
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { HasIncrement: true }) features |= Features.Increment;
             if (operation.Put?.Update is not null) features |= Features.Update;
+            if (operation.Put?.Update is { OmitValue: true }) features |= Features.OmittedValue;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);
         }

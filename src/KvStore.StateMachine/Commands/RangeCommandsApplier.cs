@@ -4,6 +4,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
+using Transaction = KvStore.StateMachine.Protos.Commands.Transaction;
 
 namespace KvStore.StateMachine.Commands;
 
@@ -20,6 +21,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// change, because all replicas must agree.
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
+
+    /// <summary>The bytes that a failed search for stored values counts towards <see cref="AnswerBytesMax"/>.</summary>
+    private const long FailedRestoreBytes = 1 << 20;
 
     /// <summary>The size of the data that the current entry has returned so far.</summary>
     private long _answerBytes;
@@ -86,7 +90,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             if (session is null && ClusterFeature.IdempotencyKeys.IsEnabledAt(entry.ClusterVersion))
             {
                 if (!sessions.HasRoomFor(id)) return TooManyKeys(range);
-                session = sessions.OpenNamed(id, range.Descriptor.Id, now);
+                session = sessions.OpenNamed(id, range.Descriptor.Id, now,
+                    ClusterFeature.SmallStoredResults.IsEnabledAt(entry.ClusterVersion)
+                        ? RoutingKeys.None : RoutingKeys.Unknown);
             }
         }
         if (session is not null) sessions.Acknowledge(session, lowestAwaited);
@@ -116,16 +122,32 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         }
     }
 
+    /// <summary>Converts a result of <see cref="FindAnswer"/> to the result that the retry returns.</summary>
+    public CommandResult Replay(HostedRange range, in CommandResult stored)
+    {
+        if (!stored.HasDigests) return stored;
+        var restored = LargeResults.Restore(stored, range);
+        if (restored.Status != CommandStatus.Ok) _answerBytes += FailedRestoreBytes;
+        return restored;
+    }
+
     private CommandResult ExecuteOnce(HostedRange range, ClientSession? session, scoped in CommandView command)
     {
         if (FindAnswer(range, session, command.Sequence) is { } earlier)
             return _answerBytes >= AnswerBytesMax && earlier.ContentBytes > 0
-                && ClusterFeature.BoundedRetries.IsEnabledAt(entry.ClusterVersion) ? ResultsTooLarge(range) : earlier;
+                && ClusterFeature.BoundedRetries.IsEnabledAt(entry.ClusterVersion)
+                ? ResultsTooLarge(range) : Replay(range, earlier);
         var result = Execute(range, command);
         if (result.IsFinal)
-            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
+            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result),
+                session!.Id.IsNamed ? RoutingKeyOf(range, command) : RoutingKeys.Unknown);
         return result;
     }
+
+    private static RoutingKeys RoutingKeyOf(HostedRange range, scoped in CommandView command) =>
+        command.Kind == CommandKind.Transaction
+            ? RoutingKeys.Of(Transaction.Parser.ParseFrom(command.Transaction), range.Descriptor)
+            : RoutingKeys.Of(command.Key, range.Descriptor);
 
     private CommandResult Execute(HostedRange range, scoped in CommandView command) =>
         _answerBytes >= AnswerBytesMax

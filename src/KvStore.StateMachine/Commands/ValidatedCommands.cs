@@ -47,6 +47,8 @@ public readonly record struct ValidatedCommands
     public bool UsesIncrementingPuts { get; internal init; }
     /// <summary>Whether any transaction has an atomic update or an integer condition.</summary>
     public bool UsesUpdates { get; internal init; }
+    /// <summary>Whether any atomic update sets `omit_value`.</summary>
+    public bool OmitsValues { get; internal init; }
     /// <summary>Whether any command is a load.</summary>
     public bool UsesLoad { get; internal init; }
     /// <summary>Whether any transaction sets `turn`, the leader's permission to update a contended key next.</summary>

@@ -23,6 +23,12 @@ internal static class ConditionResults
     /// </summary>
     private const byte NotFoundYet = 2, Found = 3;
 
+    /// <summary>
+    /// From cluster version 6 on, this number plus an <see cref="IntegerFlaw"/> replaces <see cref="Refuted"/> if the
+    /// value is not an integer.
+    /// </summary>
+    private const byte NonInteger = 4;
+
     public static byte[] Initial(Transaction transaction) => new byte[Count(transaction)];
 
     /// <summary>Evaluates the transaction's conditions in one range and updates their states.</summary>
@@ -53,7 +59,7 @@ internal static class ConditionResults
     {
         var own = truths[..share.Compares.Count];
         truths = truths[own.Length..];
-        var isRefuted = own.Contains(Refuted);
+        var isRefuted = own.Contains(Refuted) || IndexOfNonInteger(own) >= 0;
         for (var i = 0; i < own.Length && compares is not null && !isRefuted; i++)
         {
             var compare = share.Compares[i];
@@ -61,8 +67,8 @@ internal static class ConditionResults
             var holds = compares.AllHold([compare]);
             own[i] = compare is { HasEnd: true, Exists: true }
                 ? holds ? Found : NotFoundYet
-                : holds ? Unrefuted : Refuted;
-            isRefuted = own[i] == Refuted;
+                : holds ? Unrefuted : compares.NonInteger is { } cause ? (byte)(NonInteger + (int)cause.Flaw) : Refuted;
+            isRefuted = own[i] is Refuted or >= NonInteger;
         }
         foreach (var nested in Nested(share.Success)) Visit(nested, isRefuted ? null : compares, ref truths);
         foreach (var nested in Nested(share.Failure)) Visit(nested, compares, ref truths);
@@ -70,11 +76,18 @@ internal static class ConditionResults
 
     private static TransactionPath Choose(Transaction transaction, ref ReadOnlySpan<byte> truths)
     {
-        var succeeded = !truths[..transaction.Compares.Count].ContainsAny(Refuted, NotFoundYet);
-        truths = truths[transaction.Compares.Count..];
+        var own = truths[..transaction.Compares.Count];
+        truths = truths[own.Length..];
+        var succeeded = !own.ContainsAnyExcept(Unrefuted, Found);
         List<TransactionPath> success = [], failure = [];
         foreach (var nested in Nested(transaction.Success)) success.Add(Choose(nested, ref truths));
         foreach (var nested in Nested(transaction.Failure)) failure.Add(Choose(nested, ref truths));
-        return new TransactionPath(succeeded, succeeded ? success : failure);
+        return new TransactionPath(succeeded, succeeded ? success : failure)
+        {
+            NonInteger = IndexOfNonInteger(own) is >= 0 and var index
+                ? new() { Compare = (uint)index, Flaw = (IntegerFlaw)(own[index] - NonInteger) } : null,
+        };
     }
+
+    private static int IndexOfNonInteger(ReadOnlySpan<byte> own) => own.IndexOfAnyInRange(NonInteger, byte.MaxValue);
 }

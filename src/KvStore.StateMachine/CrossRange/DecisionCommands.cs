@@ -48,12 +48,17 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         if (writes.UseSession(id, command.LowestAwaited, range, entry.Now, out var session) is { } refusal)
             return refusal;
         if (command.Sequence == 0) return Execute(command, range, own);
-        if (writes.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
+        if (writes.FindAnswer(range, session, command.Sequence) is { } earlier) return writes.Replay(range, earlier);
         var result = Execute(command, range, own);
         if (result.IsFinal)
-            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
+            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result),
+                id.IsNamed ? RoutingKeyOf(own, range) : RoutingKeys.Unknown);
         return result;
     }
+
+    private RoutingKeys RoutingKeyOf(PreparedTransaction? own, HostedRange range) =>
+        own is not null && runner.Locate(own).Find(share => share.Range == range).Transaction is { } transaction
+            ? RoutingKeys.Of(transaction, range.Descriptor) : RoutingKeys.Unknown;
 
     private CommandResult Execute(DecideTransaction command, HostedRange range, PreparedTransaction? own)
     {

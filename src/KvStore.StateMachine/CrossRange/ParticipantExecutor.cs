@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using KvStore.Raft;
-using KvStore.Shared.Updates;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
@@ -60,7 +59,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
                 TransactionLimits.KeysVisitedMax - visited);
             try
             {
-                ConditionResults.Evaluate(share, new CompareEvaluation(reads, entry.VersionOverflow), truths);
+                ConditionResults.Evaluate(share, new CompareEvaluation(reads, entry), truths);
             }
             catch (TransactionRefusedException)
             {
@@ -86,7 +85,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
         var result = new DryRun { Path = TransactionPathEncoding.Encode(path) };
         var named = new List<ulong>();
         var leaseBytes = 0L;
-        var evaluator = new UpdateEvaluator();
+        var evaluator = entry.CreateEvaluator();
         foreach (var (range, share) in shares)
         {
             var staged = new StagedWrites();

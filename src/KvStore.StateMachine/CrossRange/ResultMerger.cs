@@ -61,7 +61,7 @@ internal static class ResultMerger
     private static TransactionResponse Merge(Transaction transaction, TransactionPath path,
         List<TransactionResponse> shares)
     {
-        var response = new TransactionResponse { Succeeded = path.Succeeded };
+        var response = new TransactionResponse { Succeeded = path.Succeeded, NonInteger = path.NonInteger };
         var branch = TransactionPath.Branch(transaction, path.Succeeded);
         var nested = 0;
         for (var i = 0; i < branch.Count; i++)

@@ -45,6 +45,16 @@ internal sealed class EntryContext
         && transaction.Success.Concat(transaction.Failure).Any(operation =>
             operation.Transaction is { } nested ? MustPostpone(nested) : operation.Put?.Update is not null);
 
+    /// <summary>
+    /// Returns the evaluator for a transaction that may still be refused. It gets what earlier updates in this entry
+    /// have left of the limit. A few small updates do not count, so that the largest transactions cannot starve.
+    /// </summary>
+    public UpdateEvaluator CreateEvaluator() => new()
+    {
+        BytesMax = UpdateBytes >= UpdateLimits.JsonBytesMax && ClusterFeature.EntryUpdates.IsEnabledAt(ClusterVersion)
+            ? UpdateLimits.ProcessedBytesMax - UpdateBytes : UpdateLimits.ProcessedBytesMax,
+    };
+
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion, uint valueBytesMax)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
@@ -56,6 +66,11 @@ internal sealed class EntryContext
     /// <summary>Returns the result of a refused command, in the encoding of the entry's cluster version.</summary>
     public CommandResult Refuse(CommandStatus status, Revision revision, Refusal refusal) =>
         new(status, revision) { Response = RefusalEncoding.Encode(refusal, ClusterVersion) };
+
+    /// <summary>Adds the reason why a value could not be parsed, if the entry's cluster version stores it.</summary>
+    public Refusal Explain(Refusal refusal, ValueFlaw flaw) =>
+        flaw != ValueFlaw.Other && ClusterFeature.ValueFlaws.IsEnabledAt(ClusterVersion)
+            ? new(RefusalCode.FlawedValue, (int)flaw, refusal) : refusal;
 
     /// <summary>Refuses a group command with <see cref="CommandStatus.FailedPrecondition"/>.</summary>
     public CommandResult Refuse(Refusal refusal) => Refuse(CommandStatus.FailedPrecondition, default, refusal);

@@ -119,7 +119,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     {
         var state = range.Properties.Export(entry.ClusterVersion);
         (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
-        state.Sessions.AddRange(sessions.Export(range));
+        state.Sessions.AddRange(sessions.Export(range, outgoing.HandOff.Moved));
         state.Interrupted = outgoing.IsInterrupted;
         // The target's leader also copies the quota from the cluster map, but the range may open before it does.
         if (ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion))

@@ -21,7 +21,7 @@ internal sealed class RangeCleanup(PreparedTransactionTable parts, LeaseTable le
             foreach (var (lease, key) in leases.AttachedIn(range, static _ => true))
                 if (kept?.Contains(key.Key.Span) != true) leases.Detach(lease.Id, key);
             if (kept is null) sessions.Forget(range.Id);
-            else sessions.Split(range.Id, kept.Id);
+            else sessions.Split(range.Id, kept);
         }
     }
 }

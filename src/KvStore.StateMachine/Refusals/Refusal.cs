@@ -38,6 +38,7 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
                 Refusal inner => inner.Format(templateOf),
                 byte[] key => KeyText.Of(key),
                 ulong when code == RefusalCode.UpdateRefused => Update?.Message,
+                ulong flaw when code == RefusalCode.FlawedValue => ValueFlaws.Explain((ValueFlaw)flaw),
                 var other => other,
             }));
 }

@@ -52,6 +52,9 @@ internal enum RefusalCode
     EmptyNumberedPut = 152,
     /// <summary>The arguments are the key, an <see cref="Shared.Updates.UpdateFailure"/> and its detail.</summary>
     UpdateRefused = 153,
+    /// <summary>The arguments are a <see cref="Shared.Updates.ValueFlaw"/> and the refusal that it explains.</summary>
+    FlawedValue = 154,
+    EntryUpdatesFull = 155,
 
     // Executing a transaction or a write
     UnitOutsideRange = 200,
@@ -80,6 +83,7 @@ internal enum RefusalCode
     // Idempotency keys
     IdempotencyKeyReused = 290,
     TooManyIdempotencyKeys = 291,
+    ResultDiscarded = 292,
 
     // The cluster map and its nodes
     UnknownMapChange = 300,

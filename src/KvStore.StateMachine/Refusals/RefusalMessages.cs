@@ -18,6 +18,8 @@ internal static class RefusalMessages
         RefusalCode.InitialTtlTooLong => "update.initial_ttl_ms is {0}; the limit is {1}",
         RefusalCode.EmptyNumberedPut => "update.numbered_put: a prefix and at least one value are required",
         RefusalCode.UpdateRefused => "update of {0}: {1}",
+        RefusalCode.FlawedValue => "{1}{0}",
+        RefusalCode.EntryUpdatesFull => "update: the updates in the same log entry are too large, so retry the write",
         RefusalCode.EmptyInterval => "end: {0} must be greater than the key {1}",
         RefusalCode.KeysNotColocated =>
             "key: {0} and {1} are not colocated: use keys with the same prefix up to the first '/', or a "
@@ -47,6 +49,9 @@ internal static class RefusalMessages
         RefusalCode.TooManyIdempotencyKeys =>
             "the stored idempotency keys have reached half of SessionMebibytesMax; nothing changed. Retry later, or "
             + "reuse keys with the header Idempotency-Sequence",
+        RefusalCode.ResultDiscarded =>
+            "the request with this idempotency key has already been executed, but its large result is no longer "
+            + "available. Do not send it again; read the keys instead",
         RefusalCode.UnknownMapChange => "the cluster does not support this change of the cluster map",
         RefusalCode.ReplicationFactorOutOfRange => "the number of replicas per group must be from 1 to {1}, not {0}",
         RefusalCode.UnknownBalancingMode => "the balancing mode must be on or paused",

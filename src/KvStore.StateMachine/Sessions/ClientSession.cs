@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Sessions;
@@ -63,6 +64,12 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     /// </summary>
     private ulong _highest;
 
+    /// <summary>Known only for a named session that was opened at cluster version 6 or later.</summary>
+    public RoutingKeys Keys { get; set; }
+
+    /// <summary>The size of the results that <see cref="ShrinkResults"/> makes small.</summary>
+    public long LargeBytes { get; private set; }
+
     public bool Ended { get; private set; }
 
     /// <summary>The links of the least-recently-used list, which <see cref="SessionList"/> maintains.</summary>
@@ -72,7 +79,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     /// The bytes that this session counts towards the size limit. Gaps in the sequence numbers count like results,
     /// because they occupy slots in the ring buffer.
     /// </summary>
-    public long Bytes => SessionBytes + (long)Span * ResultBytes + _contentBytes;
+    public long Bytes => SessionBytes + (long)Span * ResultBytes + _contentBytes + Keys.Bytes;
 
     private ulong Span => _highest < LowestAwaited ? 0 : _highest - LowestAwaited + 1;
 
@@ -95,7 +102,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         ref var slot = ref _ring[SlotOf(answer.Sequence)];
         Invariant.That(slot.Sequence != answer.Sequence);
         slot = answer;
-        _contentBytes += answer.Result.ContentBytes;
+        Count(answer.Result, +1);
         if (answer.Sequence > _highest) _highest = answer.Sequence;
     }
 
@@ -107,7 +114,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         for (var sequence = LowestAwaited; sequence < end; sequence++)
         {
             ref var slot = ref _ring[SlotOf(sequence)];
-            if (slot.Sequence == sequence) _contentBytes -= slot.Result.ContentBytes;
+            if (slot.Sequence == sequence) Count(slot.Result, -1);
             slot = default;
         }
         LowestAwaited = lowestAwaited;
@@ -123,17 +130,30 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
                 slot = new StoredCommandResult(slot.Sequence, to, slot.Result);
     }
 
-    public SessionState ToRecord(IEnumerable<StoredCommandResult> answers) => new()
+    public void ShrinkResults()
+    {
+        foreach (ref var slot in _ring.AsSpan())
+        {
+            if (LargeResults.BytesOf(slot.Result) == 0) continue;
+            Count(slot.Result, -1);
+            slot = new StoredCommandResult(slot.Sequence, slot.Range, LargeResults.Shrink(slot.Result));
+            Count(slot.Result, +1);
+        }
+    }
+
+    public SessionState ToRecord(IEnumerable<StoredCommandResult> answers) => Keys.WriteTo(new()
     {
         SessionGroup = Id.Group.Value, SessionIndex = Id.Index, TimeToLiveUs = TimeToLive, LastUsedUs = LastUsed,
         LowestAwaited = LowestAwaited, RangeId = Range.Value, Results = { answers.Select(a => a.ToRecord()) },
-    };
+    });
 
     public static ClientSession FromRecord(SessionState record)
     {
         var id = new SessionId(new GroupId(record.SessionGroup), record.SessionIndex);
-        var session =
-            new ClientSession(id, record.TimeToLiveUs, record.LastUsedUs) { Range = new RangeId(record.RangeId) };
+        var session = new ClientSession(id, record.TimeToLiveUs, record.LastUsedUs)
+        {
+            Range = new RangeId(record.RangeId), Keys = RoutingKeys.Of(record),
+        };
         if (record.LowestAwaited > session.LowestAwaited) session.Acknowledge(record.LowestAwaited);
         foreach (var result in record.Results) session.Keep(StoredCommandResult.FromRecord(result));
         return session;
@@ -156,6 +176,12 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
             var answer = _ring[SlotOf(sequence)];
             if (answer.Sequence == sequence) yield return answer;
         }
+    }
+
+    private void Count(in CommandResult result, int sign)
+    {
+        _contentBytes += sign * result.ContentBytes;
+        LargeBytes += sign * LargeResults.BytesOf(result);
     }
 
     private int SlotOf(ulong sequence) => (int)(sequence & (ulong)(_ring.Length - 1));

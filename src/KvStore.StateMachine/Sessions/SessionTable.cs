@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 
@@ -38,6 +39,8 @@ internal sealed class SessionTable(StateHasher hash)
     private readonly List<ClientSession> _expired = [];
     private readonly SessionList _evictable = new(), _named = new();
     private readonly NamedSessionSpace _namedSpace = new();
+    /// <summary>The size of the large results of named sessions.</summary>
+    private long _largeBytes;
 
     public int Count => _sessions.Count + _arrived.Count;
     public long Bytes { get; private set; }
@@ -46,8 +49,10 @@ internal sealed class SessionTable(StateHasher hash)
     /// </summary>
     public ulong BytesMax { get; private set; } = BytesMaxDefault;
 
+    private long NamedBytesMax => (long)(BytesMax / 2);
+
     /// <summary>Whether a named session may store a result. Their limit is half that of the other sessions.</summary>
-    public bool HasRoomFor(SessionId named) => _namedSpace.HasRoomFor(named.User, (long)(BytesMax / 2));
+    public bool HasRoomFor(SessionId named) => _namedSpace.HasRoomFor(named.User, NamedBytesMax);
 
     public void Open(SessionId id, ulong timeToLive, ulong bytesMax, ulong now)
     {
@@ -57,9 +62,9 @@ internal sealed class SessionTable(StateHasher hash)
         hash.Change(StateChangeKind.SessionOpened, id.Group.Value, id.Index, timeToLive);
     }
 
-    public ClientSession OpenNamed(SessionId id, RangeId range, ulong now)
+    public ClientSession OpenNamed(SessionId id, RangeId range, ulong now, RoutingKeys keys)
     {
-        var session = new ClientSession(id, NamedSessions.TimeToLiveMicroseconds, now) { Range = range };
+        var session = new ClientSession(id, NamedSessions.TimeToLiveMicroseconds, now) { Range = range, Keys = keys };
         Insert(session);
         hash.Change(StateChangeKind.SessionOpened, id.Group.Value, id.Index, session.TimeToLive);
         return session;
@@ -88,17 +93,19 @@ internal sealed class SessionTable(StateHasher hash)
     public void Acknowledge(ClientSession session, ulong lowestAwaited)
     {
         if (lowestAwaited <= session.LowestAwaited) return;
-        AddBytes(session, -session.Bytes);
+        CountBytes(session, -1);
         session.Acknowledge(lowestAwaited);
-        AddBytes(session, session.Bytes);
+        CountBytes(session, +1);
         hash.Change(StateChangeKind.SessionAcknowledged, session.Id.Group.Value, session.Id.Index, lowestAwaited);
     }
 
-    public void Keep(ClientSession session, in StoredCommandResult answer)
+    /// <summary>Stores a result. For a named session, the caller passes the key that routed the write.</summary>
+    public void Keep(ClientSession session, in StoredCommandResult answer, RoutingKeys key = default)
     {
-        AddBytes(session, -session.Bytes);
+        CountBytes(session, -1);
+        session.Keys = session.Keys.Union(key);
         session.Keep(answer);
-        AddBytes(session, session.Bytes);
+        CountBytes(session, +1);
     }
 
     /// <summary>Ends every session whose TTL has passed.</summary>
@@ -126,6 +133,23 @@ internal sealed class SessionTable(StateHasher hash)
         if (_deadlines.Count <= 2 * Count + EndedDeadlinesMax) return;
         _deadlines.Clear();
         foreach (var session in All) _deadlines.Enqueue(session, session.Deadline);
+    }
+
+    /// <summary>
+    /// If the large results of named sessions exceed a quarter of their space, shrinks the least recently used ones
+    /// until an eighth is left. The gap between both limits keeps the walks through the list rare.
+    /// </summary>
+    public void ShrinkLargeResults()
+    {
+        if (_largeBytes <= NamedBytesMax / 4) return;
+        foreach (var session in _named.All.Where(session => session.LargeBytes > 0))
+        {
+            CountBytes(session, -1);
+            session.ShrinkResults();
+            CountBytes(session, +1);
+            hash.Change(StateChangeKind.ResultsShrunk, session.Id.Index, session.Range.Value, (ulong)session.Bytes);
+            if (_largeBytes <= NamedBytesMax / 8) return;
+        }
     }
 
     /// <summary>
@@ -166,10 +190,11 @@ internal sealed class SessionTable(StateHasher hash)
         }
     }
 
-    /// <summary>Ends the sessions that had arrived with a range.</summary>
-    public void EndArrived(RangeId range)
+    /// <summary>Ends the sessions that had arrived with a range, except those that a part of it still needs.</summary>
+    public void EndArrived(RangeId range, RangeDescriptor? kept = null)
     {
-        foreach (var session in All.Where(session => session.Range == range).ToList()) End(session);
+        foreach (var session in All.Where(session => session.Range == range).ToList())
+            if (kept is null || !session.Keys.MayLieIn(kept)) End(session);
     }
 
     private ClientSession? Renew(ClientSession? session, ulong now)
@@ -186,7 +211,7 @@ internal sealed class SessionTable(StateHasher hash)
         else _sessions.Add(session.Id, session);
         ListOf(session).Add(session);
         _deadlines.Enqueue(session, session.Deadline);
-        AddBytes(session, session.Bytes);
+        CountBytes(session, +1);
     }
 
     private void End(ClientSession session)
@@ -194,16 +219,18 @@ internal sealed class SessionTable(StateHasher hash)
         if (session.HasArrived) _arrived.Remove((session.Id, session.Range));
         else _sessions.Remove(session.Id);
         ListOf(session).Remove(session);
-        AddBytes(session, -session.Bytes);
+        CountBytes(session, -1);
         session.End();
         hash.Change(StateChangeKind.SessionEnded, session.Id.Group.Value, session.Id.Index, session.Range.Value);
     }
 
     private SessionList ListOf(ClientSession session) => session.Id.IsNamed ? _named : _evictable;
 
-    private void AddBytes(ClientSession session, long bytes)
+    private void CountBytes(ClientSession session, int sign)
     {
-        Bytes += bytes;
-        if (session.Id.IsNamed) _namedSpace.Add(session.Id.User, bytes);
+        Bytes += sign * session.Bytes;
+        if (!session.Id.IsNamed) return;
+        _namedSpace.Add(session.Id.User, sign * session.Bytes);
+        _largeBytes += sign * session.LargeBytes;
     }
 }

@@ -1,3 +1,4 @@
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 
@@ -10,9 +11,12 @@ internal sealed class SessionTransfer(SessionTable sessions)
     /// Returns every session that is valid for the range, with its results for that range. Sessions without results are
     /// included, because their clients may have to retry a write whose outcome is unknown.
     /// </summary>
-    public List<SessionState> Export(HostedRange range) =>
+    /// <param name="range">The range.</param>
+    /// <param name="part">The part that leaves in a split. Sessions that it cannot need are left out.</param>
+    public List<SessionState> Export(HostedRange range, RangeDescriptor? part = null) =>
     [
-        .. sessions.All.Where(session => sessions.Find(session.Id, range) == session).Select(session =>
+        .. sessions.All.Where(session => sessions.Find(session.Id, range) == session)
+            .Where(session => part is null || session.Keys.MayLieIn(part)).Select(session =>
             session.ToRecord(session.Answers().Where(answer => answer.Range == range.Descriptor.Id))),
     ];
 
@@ -30,10 +34,14 @@ internal sealed class SessionTransfer(SessionTable sessions)
     public void Forget(RangeId range) => sessions.EndArrived(range);
 
     /// <summary>
-    /// After a split, assigns a range's stored command results to the half that stays in this group. A result does not
-    /// record its key, so both halves keep all results.
+    /// After a split, assigns a range's sessions to the part that stays in this group. Both parts keep a session whose
+    /// <see cref="RoutingKeys"/> are unknown or lie in both.
     /// </summary>
-    public void Split(RangeId range, RangeId kept) => sessions.Rename(range, kept);
+    public void Split(RangeId range, RangeDescriptor kept)
+    {
+        sessions.EndArrived(range, kept);
+        sessions.Rename(range, kept.Id);
+    }
 
     /// <summary>
     /// Merges the sessions of two ranges. A session is valid for the merged range only if it is valid for both ranges.
@@ -66,11 +74,11 @@ internal sealed class SessionTransfer(SessionTable sessions)
     {
         var lowest = Math.Max(one.LowestAwaited, other.LowestAwaited);
         var results = one.Results.UnionBy(other.Results, result => result.Sequence);
-        return new SessionState
+        return RoutingKeys.Of(one).Union(RoutingKeys.Of(other)).WriteTo(new SessionState
         {
             SessionGroup = one.SessionGroup, SessionIndex = one.SessionIndex, TimeToLiveUs = one.TimeToLiveUs,
             LastUsedUs = Math.Max(one.LastUsedUs, other.LastUsedUs), LowestAwaited = lowest,
             Results = { results.Where(result => result.Sequence >= lowest).OrderBy(result => result.Sequence) },
-        };
+        });
     }
 }

@@ -1,4 +1,6 @@
 using KvStore.Shared.Updates;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using KeyValue = KvStore.Storage.Engine.KeyValue;
@@ -6,12 +8,21 @@ using KeyValue = KvStore.Storage.Engine.KeyValue;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>Evaluates the conditions of a transaction against the newest state of a range.</summary>
-internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow overflow)
+internal sealed class CompareEvaluation(TransactionReads reads, EntryContext entry)
 {
+    private uint _index;
+
+    /// <summary>Set if the last call of <see cref="AllHold"/> failed because a value is not an integer.</summary>
+    public NonIntegerValue? NonInteger { get; private set; }
+
     public bool AllHold(IEnumerable<Compare> compares)
     {
+        (NonInteger, _index) = (null, 0);
         foreach (var compare in compares)
+        {
             if (!Holds(compare)) return false;
+            _index++;
+        }
         return true;
     }
 
@@ -48,9 +59,16 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
     {
         Compare.TargetOneofCase.Value => IsIn(compare.Relation, found.Value.Span.SequenceCompareTo(compare.Value.Span)),
         Compare.TargetOneofCase.Integer => DecimalInteger.TryParse(found.Value.Span, out var number)
-            && IsIn(compare.Relation, number.CompareTo(compare.Integer)),
+            ? IsIn(compare.Relation, number.CompareTo(compare.Integer)) : FailOnNonInteger(found.Value.Span),
         _ => Holds(compare, new KeyState(found.Create, found.Modified, found.Version, found.Lease)),
     };
+
+    private bool FailOnNonInteger(ReadOnlySpan<byte> value)
+    {
+        if (ClusterFeature.ValueFlaws.IsEnabledAt(entry.ClusterVersion))
+            NonInteger = new() { Compare = _index, Flaw = (IntegerFlaw)ValueFlaws.OfInteger(value) };
+        return false;
+    }
 
     /// <summary>
     /// Evaluates a condition on a key's metadata. A key that does not exist has the default state, with version 0.
@@ -71,7 +89,7 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
     /// has wrapped to 0 counts as missing, because earlier releases treat it that way and all replicas must agree.
     /// </summary>
     private bool Exists(in KeyState state) =>
-        overflow == VersionOverflow.Saturate ? state.Modified.Value != 0 : state.Version != 0;
+        entry.VersionOverflow == VersionOverflow.Saturate ? state.Modified.Value != 0 : state.Version != 0;
 
     private static bool IsIn(CompareRelation relation, int order) => relation switch
     {

@@ -78,7 +78,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
     {
         using var reads = new TransactionReads(range, staged, LimitsOf(range).Dialect == TransactionDialect.Etcd
             ? TransactionLimits.EtcdKeysVisitedMax : TransactionLimits.KeysVisitedMax);
-        var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads, entry.VersionOverflow));
+        var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads, entry));
         var response = new TransactionRun(range, reads, staged, leases, entry) { ResponseBytesMax = bytesMax }
             .Execute(transaction, path);
         return response.CalculateSize() <= bytesMax ? response : throw TooLarge(bytesMax);

@@ -56,7 +56,7 @@ internal static class TransactionFields
         (Message.Get or Message.Put, >= 3 and <= 6, V) => true,
         (Message.Put, 7 or 8 or 9, V) or (Message.Get, >= 7 and <= 13, V) => true,
         (Message.Delete, 3, V) => true,
-        (Message.Update, 3 or 4, B) or (Message.Update, 5 or 6 or 7, V) => true,
+        (Message.Update, 3 or 4, B) or (Message.Update, >= 5 and <= 8, V) => true,
         (Message.Increment, 1 or 2 or 3, V) or (Message.Increment, 4, B) or (Message.NumberedPut, 1 or 2, B) => true,
         _ => false,
     };

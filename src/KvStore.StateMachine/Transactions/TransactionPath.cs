@@ -17,14 +17,20 @@ internal sealed record TransactionPath(bool Succeeded, IReadOnlyList<Transaction
     /// </summary>
     public ByteString Counters { get; init; } = ByteString.Empty;
 
+    /// <summary>The condition that is false because a value is not an integer. It is never encoded.</summary>
+    public NonIntegerValue? NonInteger { get; init; }
+
     public static TransactionPath Choose(Transaction transaction, CompareEvaluation compares)
     {
-        var succeeded = compares.AllHold(transaction.Compares);
+        var (succeeded, nonInteger) = (compares.AllHold(transaction.Compares), compares.NonInteger);
         List<TransactionPath>? nested = null;
         foreach (var operation in Branch(transaction, succeeded))
             if (operation.OperationCase == TransactionOperation.OperationOneofCase.Transaction)
                 (nested ??= []).Add(Choose(operation.Transaction, compares));
-        return new TransactionPath(succeeded, (IReadOnlyList<TransactionPath>?)nested ?? NoneNested);
+        return new TransactionPath(succeeded, (IReadOnlyList<TransactionPath>?)nested ?? NoneNested)
+        {
+            NonInteger = nonInteger,
+        };
     }
 
     public static IReadOnlyList<TransactionOperation> Branch(Transaction transaction, bool succeeded) =>

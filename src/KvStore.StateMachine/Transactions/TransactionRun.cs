@@ -49,7 +49,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private TransactionResponse ExecuteBranch(Transaction transaction, TransactionPath path)
     {
-        var response = new TransactionResponse { Succeeded = path.Succeeded };
+        var response = new TransactionResponse { Succeeded = path.Succeeded, NonInteger = path.NonInteger };
         var branch = TransactionPath.Branch(transaction, path.Succeeded);
         var nested = 0;
         for (var i = 0; i < branch.Count; i++)
@@ -109,7 +109,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private TransactionResult Update(TransactionPut put)
     {
-        _updates ??= new UpdateRun(range, reads, entry, Evaluator ?? new(), _counters, StageUpdated);
+        _updates ??= new UpdateRun(range, reads, entry,
+            Evaluator ?? (mode == RunMode.Finish ? new() : entry.CreateEvaluator()), _counters, StageUpdated);
         var previous = put.ReturnPrevious && range.Descriptor.Contains(put.Key.Span)
             && reads.TryRead(put.Key.Memory, out var stored) ? ToProto(stored, keysOnly: false) : null;
         if (_updates.Execute(put) is not { } result) return new TransactionResult();
@@ -155,12 +156,13 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         };
     }
 
-    private static byte[] Sum(TransactionPut put, ReadOnlySpan<byte> stored)
+    private byte[] Sum(TransactionPut put, ReadOnlySpan<byte> stored)
     {
         var isNumber = DecimalInteger.TryParse(stored, out var before);
         if (isNumber && DecimalInteger.TryAdd(before, put.Increment, out var sum)) return DecimalInteger.Format(sum);
-        throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
-            new(isNumber ? RefusalCode.IncrementOverflow : RefusalCode.IncrementOfText, put.Key.Span));
+        throw new TransactionRefusedException(CommandStatus.FailedPrecondition, isNumber
+            ? new(RefusalCode.IncrementOverflow, put.Key.Span)
+            : entry.Explain(new(RefusalCode.IncrementOfText, put.Key.Span), ValueFlaws.OfInteger(stored)));
     }
 
     private void CheckLease(TransactionPut put)

@@ -32,10 +32,17 @@ internal sealed class UpdateRun(HostedRange range, TransactionReads reads, Entry
             return put.Update.NumberedPut is null ? Update(put) : PutNumbered(put);
         }
         catch (UpdateRefusedException e)
+            when (e.Failure == UpdateFailure.UpdatesTooLarge && evaluator.BytesMax < UpdateLimits.ProcessedBytesMax)
+        {
+            // Postpone the entry's later updates too, because each would read its value before it is refused.
+            entry.UpdateBytes += UpdateLimits.ProcessedBytesMax;
+            throw new TransactionRefusedException(CommandStatus.ResourceExhausted, new(RefusalCode.EntryUpdatesFull));
+        }
+        catch (UpdateRefusedException e)
         {
             throw new TransactionRefusedException(
                 e.IsInvalidArgument ? CommandStatus.InvalidArgument : CommandStatus.FailedPrecondition,
-                new(RefusalCode.UpdateRefused, put.Key.Span, (int)e.Failure, e.Detail));
+                entry.Explain(new(RefusalCode.UpdateRefused, put.Key.Span, (int)e.Failure, e.Detail), e.Flaw));
         }
         finally
         {
@@ -66,10 +73,10 @@ internal sealed class UpdateRun(HostedRange range, TransactionReads reads, Entry
 
     private static bool SetsLifetime(TransactionPut put) => put.Lease != LeaseAttachments.None || put.TtlMs != 0;
 
-    private static UpdateResult ResultOf(ByteString key, UpdatedValue updated) => new()
+    private static UpdateResult ResultOf(AtomicUpdate update, ByteString key, UpdatedValue updated) => new()
     {
-        Key = key, Value = UnsafeByteOperations.UnsafeWrap(updated.Value), Number = updated.Number,
-        Changed = updated.Changed,
+        Key = key, Value = update.OmitValue ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(updated.Value),
+        Number = updated.Number, Changed = updated.Changed, ValueOmitted = update.OmitValue,
     };
 
     private UpdateResult Update(TransactionPut put)
@@ -77,7 +84,7 @@ internal sealed class UpdateRun(HostedRange range, TransactionReads reads, Entry
         var exists = reads.TryRead(put.Key.Memory, out var stored);
         var updated = evaluator.Apply(put.Update, exists, stored.Value);
         if (updated.Changed || SetsLifetime(put)) stage(PutOf(put, put.Key, updated.Value, exists));
-        return ResultOf(put.Key, updated);
+        return ResultOf(put.Update, put.Key, updated);
     }
 
     private UpdateResult? PutNumbered(TransactionPut put)
@@ -102,7 +109,7 @@ internal sealed class UpdateRun(HostedRange range, TransactionReads reads, Entry
         });
         StageEntries(put, counter.Number);
         var lastKey = NumberedKeys.KeyOf(put.Update.NumberedPut.Prefix.Span, counter.Number);
-        return ResultOf(UnsafeByteOperations.UnsafeWrap(lastKey), counter);
+        return ResultOf(put.Update, UnsafeByteOperations.UnsafeWrap(lastKey), counter);
     }
 
     /// <summary>Stages those entries of a numbered put that lie in this range.</summary>

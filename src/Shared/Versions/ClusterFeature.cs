@@ -69,6 +69,14 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature RecoveryAfterReplacement = new(5, "a recovery after kvctl node replace");
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
+    public static readonly ClusterFeature EntryUpdates = new(6, "one limit for all updates of a log entry");
+    public static readonly ClusterFeature OmittedValues = new(6, "an update that omits its value");
+    /// <summary>
+    /// Large results of idempotency keys are reduced to digests, and a split gives each part only its own keys.
+    /// </summary>
+    public static readonly ClusterFeature SmallStoredResults = new(6, "reducing the results of idempotency keys");
+    public static readonly ClusterFeature ValueFlaws = new(6, "reporting why a value is not an integer or not JSON");
+
     public uint Version => version;
 
     public bool IsEnabledAt(long clusterVersion) => clusterVersion >= version;

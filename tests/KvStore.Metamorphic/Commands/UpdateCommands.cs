@@ -25,7 +25,7 @@ internal static class UpdateCommands
         var update = step.OneOf("merge", "merge", "clear", "move") switch
         {
             "merge" => KvUpdate.JsonMergePatch($$"""{ "{{member}}": {{step.Value}}.0 }"""),
-            "clear" => KvUpdate.JsonMergePatch($$"""{"{{member}}":null}"""),
+            "clear" => KvUpdate.JsonMergePatch($$"""{"{{member}}":null}""").WithoutValue(),
             _ => KvUpdate.JsonPatch($$"""[{"op":"move","from":"/{{member}}","path":"/c"}]"""),
         };
         return await UpdateAsync(step, keyspace, $"{unit}document", update);

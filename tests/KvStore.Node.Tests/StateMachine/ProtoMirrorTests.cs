@@ -22,6 +22,7 @@ public sealed class ProtoMirrorTests
         ["TransactionPutResult"] = "TransactionPutResult", ["TransactionDeleteResult"] = "TransactionDeleteResult",
         ["KeyValue"] = "KeyValue", ["AtomicUpdate"] = "AtomicUpdate", ["BoundedIncrement"] = "BoundedIncrement",
         ["NumberedPut"] = "NumberedPut", ["UpdateResult"] = "UpdateResult",
+        ["NonIntegerValue"] = "NonIntegerValue",
     };
 
     public static TheoryData<string> Messages() => [.. Counterparts.Keys];

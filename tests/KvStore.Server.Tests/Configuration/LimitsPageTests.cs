@@ -103,6 +103,8 @@ public sealed class LimitsPageTests
             "The request is refused with 413, 400, 414 or 431.");
         yield return ("Idempotency keys and their results per group",
             $"half of `SessionMebibytesMax`, each for {NamedSessions.TimeToLiveMicroseconds / 1_000_000} s", Exhausted);
+        yield return ("Results over 1 KiB of idempotency keys per group", "an eighth of `SessionMebibytesMax`",
+            "From cluster version 6 on, the oldest are [reduced to digests](#idempotency-keys).");
     }
 
     private static string Count(double number) => number.ToString("N0", CultureInfo.InvariantCulture);

@@ -152,7 +152,7 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
         Assert.All(attempts.Append(await AddAsync(two, "z")), attempt => Assert.Equal("1", attempt["value"]));
         Assert.Equal("1", (await one.GetAsync("keys/z")).Text);
 
-        // Both halves of a split keep the earlier keys, so only a new key shows that a reuse is found across ranges.
+        // A reuse is found across ranges, whether the key was first used before the split or after it.
         foreach (var key in (string[])["Idempotency-Key: k", "Idempotency-Key: later"])
         {
             (await AddAsync(one, "z", key)).Expect(200);

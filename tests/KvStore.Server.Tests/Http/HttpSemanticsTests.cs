@@ -93,6 +93,25 @@ public sealed class HttpSemanticsTests(SingleNode node) : IClassFixture<SingleNo
         Assert.Equal([null, "1"], both.Json["results"]!.AsArray().Select(result => (string?)result!["value"]));
     }
 
+    [Fact]
+    public async Task The_retry_of_a_minimal_patch_has_no_document_instead_of_an_empty_one()
+    {
+        await UpgradeAsync();
+        const string key = "Idempotency-Key: minimal";
+        await _api.SendAsync("PATCH", "keys/retried", """{"a":1}""", MergePatch, key, "Prefer: return=minimal");
+        Assert.Equal("""{"key":"retried","changed":true}""",
+            (await _api.SendAsync("PATCH", "keys/retried", """{"a":1}""", MergePatch, key)).Text);
+    }
+
+    [Fact]
+    public async Task An_integer_condition_names_a_trailing_newline()
+    {
+        await UpgradeAsync();
+        await _api.SendAsync("PUT", "keys/echoed", "5\n");
+        var result = await _api.PostAsync("transactions", """{"if":[{"key":"echoed","integer":"5"}]}""");
+        Assert.Contains("ends with a newline", result["warning"], StringComparison.Ordinal);
+    }
+
     private async Task UpgradeAsync()
     {
         await using var sdk = await SingleNode.ConnectAsync([node.Endpoint]);

@@ -22,6 +22,8 @@ namespace KvStore.Simulation.Workloads;
 internal sealed class LateRequests(SimulationRun run) : IWorkload
 {
     private const int RequestsPerSession = 150;
+    private const ulong SmallTableBytes = 512 << 10;
+    private static readonly ByteString Padding = ByteString.CopyFromUtf8(new string(' ', LargeResults.SmallBytesMax));
     private static readonly string[] Keys = ["a-late", "e-late", "j-late", "o-late", "r-late", "y-late"];
     private static readonly TimeSpan SessionTimeToLive = TimeSpan.FromSeconds(1), AnswerTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StallMax = TimeSpan.FromMilliseconds(300);
@@ -33,7 +35,12 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     /// <summary>Whether the sessions are those of idempotency keys, which the first write to a range opens.</summary>
     public bool UsesNamedSessions { get; init; }
 
-    public string Name => UsesNamedSessions ? "idempotency-keys" : "late-requests";
+    /// <summary>
+    /// Whether each counter follows many spaces, so that the results of its increments are large and are soon shrunk.
+    /// </summary>
+    public bool HasLargeResults { get; init; }
+
+    public string Name => HasLargeResults ? "large-results" : UsesNamedSessions ? "idempotency-keys" : "late-requests";
 
     public async Task RunAsync(SimulatedClient client)
     {
@@ -87,16 +94,27 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     private async Task<SessionId?> OpenSessionAsync(SimulatedClient client, string key)
     {
         if (run.RangeOf(key) is not { Group: var group }) return null;
-        if (UsesNamedSessions) return NamedSessions.IdOf(user: 0, 0, ++_namedSessions);
+        if (UsesNamedSessions && !HasLargeResults) return NextNamedSession();
         var open = new GroupCommand
         {
             OpenSession = new OpenSession { TimeToLiveUs = (ulong)SessionTimeToLive.TotalMicroseconds },
         };
+        if (HasLargeResults) open.OpenSession.TableBytesMax = SmallTableBytes;
         var reply = await run.ClientNetwork.CallAsync<CommandResult>(client.Random.Pick(run.Cluster.Nodes), AnswerTime,
             (node, answer) => node.Node.Writes.Propose(group, open, ClientBatch.DeadlineOf(node, AnswerTime),
                 CallRetry.UntilAnswered, (_, result, error) =>
                     answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error))));
+        if (HasLargeResults) return NextNamedSession();
         return reply.IsAnswered ? new SessionId(group, (ulong)reply.Answer.Number) : null;
+    }
+
+    private SessionId NextNamedSession() => NamedSessions.IdOf(user: 0, 0, ++_namedSessions);
+
+    private Command Increment(ByteString key)
+    {
+        if (!HasLargeResults) return new() { Increment = new() { Key = key, Delta = 1 } };
+        var put = new TransactionPut { Key = key, Update = new() { Increment = new() { Delta = 1, Label = Padding } } };
+        return new() { Transaction = new() { Success = { new TransactionOperation { Put = put } } } };
     }
 
     /// <summary>Makes one attempt. It acknowledges no result, so that every sequence number may be repeated.</summary>
@@ -107,13 +125,7 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         {
             Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch },
             SessionGroup = session.Group.Value, SessionIndex = session.Index, LowestAwaited = 1,
-            Commands =
-            {
-                new Command
-                {
-                    Sequence = (ulong)sequence, Increment = new() { Key = ByteString.CopyFromUtf8(key), Delta = 1 },
-                },
-            },
+            Commands = { new Command(Increment(ByteString.CopyFromUtf8(key))) { Sequence = (ulong)sequence } },
         });
         var leader = run.Cluster.LeaderOf(range.Group) ?? client.Random.Pick(run.Cluster.Nodes);
         var reply = await run.ClientNetwork.CallAsync<CommandResult>(leader, AnswerTime, (node, answer) =>
@@ -124,7 +136,9 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         if (!reply.IsAnswered) return null;
         run.OperationAnswered();
         run.SessionAnswers.Answered(session, (ulong)sequence, reply.Answer);
-        return reply.Answer.Status == CommandStatus.Ok ? reply.Answer.Number : null;
+        if (reply.Answer.Status != CommandStatus.Ok) return null;
+        return reply.Answer.Response is { } response
+            ? TransactionResponse.Parser.ParseFrom(response).Results[0].Put.Update.Number : reply.Answer.Number;
     }
 
     private async Task ReadSlowlyAsync(SimulatedClient client, CounterCheck counter)

@@ -38,6 +38,8 @@ internal static class WorkloadList
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
         ("late-requests", run => new LateRequests(run), Runs.WhenNamed),
         ("idempotency-keys", run => new LateRequests(run) { UsesNamedSessions = true }, Runs.WhenNamed),
+        ("large-results", run => new LateRequests(run) { UsesNamedSessions = true, HasLargeResults = true },
+            Runs.WhenNamed),
         ("keyspaces", run => new KeyspaceWorkload(run), Runs.WhenNamed),
         ("load", run => new LoadWorkload(run), Runs.WhenNamed),
         (ReclaimWorkload.WorkloadName, run => new ReclaimWorkload(run), Runs.WhenNamed),

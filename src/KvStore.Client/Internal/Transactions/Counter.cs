@@ -11,7 +11,8 @@ internal static class Counter
         if (entry is not { } stored) return delta;
         if (!DecimalInteger.TryParse(stored.Value.Span, out var number))
             throw new KvPreconditionFailedException(
-                $"increment {FailureTranslation.Show(stored.Key.Span)}: the value is not a 64-bit decimal integer");
+                $"increment {FailureTranslation.Show(stored.Key.Span)}: {ValueFlaws.NotAnInteger}"
+                + ValueFlaws.Explain(ValueFlaws.OfInteger(stored.Value.Span)));
         return Add(stored.Key, number, delta);
     }
 

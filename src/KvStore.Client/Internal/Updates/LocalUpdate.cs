@@ -22,7 +22,8 @@ internal sealed record LocalUpdate(IReadOnlyList<BufferedPut> Puts, KvUpdateResu
         {
             var stored = find(key);
             var updated = evaluator.Apply(request.Update, stored is not null, stored.GetValueOrDefault().Value.Memory);
-            var result = new KvUpdateResult(key, updated.Value, updated.Number, updated.Changed);
+            var result = new KvUpdateResult(
+                key, request.Update.OmitValue ? default : updated.Value, updated.Number, updated.Changed);
             if (request.Update.NumberedPut is null)
                 return new(updated.Changed || SetsLifetime(request) ? [PutOf(request, key, updated.Value, stored)] : [],
                     result);
@@ -42,7 +43,8 @@ internal sealed record LocalUpdate(IReadOnlyList<BufferedPut> Puts, KvUpdateResu
                 Reason = (KvErrorReason)e.Failure, CurrentValue = e.CurrentValue,
             };
             throw FailureTranslation.ToException(failure,
-                $"update of {FailureTranslation.Show(key.Span)}: {e.Message}; nothing changed", KvOutcome.NotApplied);
+                $"update of {FailureTranslation.Show(key.Span)}: {e.Message}{ValueFlaws.Explain(e.Flaw)}; "
+                + "nothing changed", KvOutcome.NotApplied);
         }
     }
 

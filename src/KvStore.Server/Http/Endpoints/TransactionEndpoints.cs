@@ -29,6 +29,7 @@ internal static class TransactionEndpoints
     /// <summary>Commits a transaction in the keyspace of the request's path.</summary>
     public static Task<TransactionResponse> SendAsync(HttpCall call, TransactionRequest request)
     {
+        UpdateJson.OmitDocuments(call, request);
         request.Keyspace = call.Target.Keyspace;
         return call.CallAsync<TransactionRequest, TransactionResponse>(request);
     }

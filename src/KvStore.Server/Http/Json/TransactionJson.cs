@@ -3,6 +3,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Endpoints;
+using KvStore.Shared.Updates;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal.Watching;
 using sdk::KvStore.Client.Transactions;
@@ -60,6 +61,8 @@ internal sealed class TransactionJson(HttpCall call)
     public void WriteResults(Utf8JsonWriter json, TransactionRequest request, TransactionResponse response)
     {
         json.WriteBoolean("succeeded", response.Succeeded);
+        if (response.NonInteger is { } cause)
+            json.WriteString("warning", ValueFlaws.DescribeCondition(cause.Compare, (ValueFlaw)cause.Flaw));
         var operations = response.Succeeded ? request.Success : request.Failure;
         json.WriteObjects("results", operations.Zip(response.Results), pair =>
         {

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http.Json;
 
@@ -27,13 +28,27 @@ internal sealed class UpdateJson(HttpCall call)
         return update;
     }
 
+    /// <summary>Asks the state machine to neither return nor store the documents that the caller declines.</summary>
+    public static void OmitDocuments(HttpCall call, TransactionRequest request)
+    {
+        foreach (var operation in request.Success.Concat(request.Failure))
+        {
+            if (operation.Transaction is { } nested) OmitDocuments(call, nested);
+            else if (operation.Put?.Update is { } update && IsPatch(update))
+                update.OmitValue = call.Supports(ClusterFeature.OmittedValues)
+                    && RequestHeaders.ApplyMinimalPreference(call.Http);
+        }
+    }
+
     public void WriteResult(Utf8JsonWriter json, AtomicUpdate update, UpdateResult result)
     {
         json.WriteBytes("key", result.Key.Span);
-        if (!_omitsDocuments || !(update.HasJsonPatch || update.HasJsonMergePatch))
-            json.WriteBytes("value", result.Value.Span);
+        // A retry returns the result of the first attempt, which may have had another preference.
+        if (!result.ValueOmitted && !(_omitsDocuments && IsPatch(update))) json.WriteBytes("value", result.Value.Span);
         json.WriteBoolean("changed", result.Changed);
     }
+
+    private static bool IsPatch(AtomicUpdate update) => update.HasJsonPatch || update.HasJsonMergePatch;
 
     private static NumberedPut ReadNumberedPut(JsonInput json) => new()
     {

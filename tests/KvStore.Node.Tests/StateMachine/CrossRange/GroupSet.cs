@@ -112,7 +112,7 @@ internal sealed class GroupSet : IDisposable
 
         public CommandResult Decide(SessionId session = default, ulong sequence = 0, Fence? fence = null,
             ulong second = 0) => Set.Apply(Coordinator.Value,
-            Steps.Decide(new RangeRoute(Plan.FirstRange.Id, Epoch), session, 0, sequence, fence, second));
+            Steps.Decide(new RangeRoute(Plan.FirstRange.Id, Epoch), session, 1, sequence, fence, second));
 
         /// <summary>Finishes the other parts, and then forgets the commit.</summary>
         public void Finish(CommandResult decided)

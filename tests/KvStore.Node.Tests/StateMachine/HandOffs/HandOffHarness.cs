@@ -67,7 +67,7 @@ internal sealed class HandOffHarness : IDisposable
     public CommandResult Write(string key, Command command, SessionId session = default, ulong sequence = 0)
     {
         command.Sequence = sequence;
-        var batch = Batch(session, 0, command);
+        var batch = Batch(session, lowestAwaited: 1, command);
         batch.Route = RouteOf(RangeOf(key));
         return this[RangeOf(key).Group.Value].Apply(batch).Single();
     }

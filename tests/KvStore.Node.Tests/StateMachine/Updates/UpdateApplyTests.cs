@@ -114,17 +114,9 @@ public sealed class UpdateApplyTests
 
         CommandResult Merge(string patch)
         {
-            var node = cluster.Nodes[0].Node;
-            var range = node.Map!.Resolve(KeyspaceId.Default, Bytes("a").ToByteArray())!;
-            Reply<CommandResult>? reply = null;
-            node.Writes.Propose(new ClientBatch(answer => reply = answer, Assert.Fail)
-            {
-                Commands = ClientBatch.CommandsOf(range, default, Txn.Command(Txn.Of(Update.Merge(patch).On("a")))),
-                Deadline = cluster.SoonEnough,
-            });
-            cluster.RunUntil(() => reply is not null, TimeSpan.FromSeconds(5));
-            Assert.Null(reply!.Value.Error);
-            return reply.Value.Answer;
+            var reply = Send(cluster, Update.Merge(patch));
+            Assert.Null(reply.Error);
+            return reply.Answer;
         }
     }
 
@@ -136,6 +128,20 @@ public sealed class UpdateApplyTests
         groups[2].Apply(
             new EntryPayload { ValueBytesMax = 1, GroupCommands = { attempt.Steps.Finish(1, attempt.Decide()) } });
         Assert.Equal("[1,2]", groups.Get("p"));
+    }
+
+    [Theory]
+    [InlineData(5u)]
+    [InlineData(6u)]
+    public void An_update_can_omit_its_value_from_version_6_on(uint version)
+    {
+        using var cluster =
+            VirtualCluster.Started(1, nodes: 1, options => options with { FirstClusterVersionMax = version });
+        var reply = Send(cluster, new AtomicUpdate(Update.Add(7)) { OmitValue = true });
+        if (version == 5) Assert.Equal(NodeErrorReason.ClusterVersionTooLow, reply.Error!.Reason);
+        else
+            Assert.Equal(new UpdateResult { Key = Bytes("a"), Number = 7, Changed = true, ValueOmitted = true },
+                reply.Answer.Response().Results[0].Put.Update);
     }
 
     [Fact]
@@ -163,6 +169,20 @@ public sealed class UpdateApplyTests
     [Fact]
     public void Every_failure_has_the_reason_of_the_same_name() => Assert.All(Enum.GetValues<UpdateFailure>(),
         failure => Assert.Equal(failure.ToString(), ((NodeErrorReason)failure).ToString()));
+
+    private static Reply<CommandResult> Send(VirtualCluster cluster, AtomicUpdate update)
+    {
+        var node = cluster.Nodes[0].Node;
+        var range = node.Map!.Resolve(KeyspaceId.Default, Bytes("a").ToByteArray())!;
+        Reply<CommandResult>? reply = null;
+        node.Writes.Propose(new ClientBatch(answer => reply = answer, Assert.Fail)
+        {
+            Commands = ClientBatch.CommandsOf(range, default, Txn.Command(Txn.Of(update.On("a")))),
+            Deadline = cluster.SoonEnough,
+        });
+        cluster.RunUntil(() => reply is not null, TimeSpan.FromSeconds(5));
+        return reply!.Value;
+    }
 
     private static UpdateFailure? FailureOf(CommandResult result) => result.ReadRefusal()?.Update?.Failure;
 }
