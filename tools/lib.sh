@@ -20,6 +20,10 @@ if [ -z "${DOTNET_ROOT:-}" ] && command -v dotnet >/dev/null; then DOTNET_ROOT=$
 # Options of kvctl bench that load each of the four ranges of a new cluster.
 every_range=(--prefix bench/ --prefix job/ --prefix page/ --prefix visit/)
 
+# The command that creates namespaces. Root needs no user namespace, and would lose access to other users' files in one.
+unshare=(unshare)
+[ "$(id -u)" -eq 0 ] || unshare+=(--map-root-user)
+
 need_sdk() {
   command -v dotnet >/dev/null || { echo "The .NET 10 SDK is missing: dotnet is not on the PATH (https://dotnet.microsoft.com/download)." >&2; exit 1; }
   dotnet --version >/dev/null 2>&1 || { echo "The .NET 10 SDK is missing; installed are: $(dotnet --list-sdks | cut -d' ' -f1 | paste -sd' ')" >&2; exit 1; }

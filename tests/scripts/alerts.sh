@@ -9,9 +9,9 @@ for program in prometheus strace curl; do
   command -v $program >/dev/null || { echo "skipped alerts: $program is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
 done
 if [ -z "${KVSTORE_ALONE:-}" ]; then
-  unshare --map-root-user --net --mount true 2>/dev/null || { echo "skipped alerts: no namespaces can be made here"; exit 0; }
+  "${unshare[@]}" --net --mount true 2>/dev/null || { echo "skipped alerts: no namespaces can be made here"; exit 0; }
   build_product
-  KVSTORE_ALONE=1 exec unshare --map-root-user --net --mount bash "$0" "$@"
+  KVSTORE_ALONE=1 exec "${unshare[@]}" --net --mount bash "$0" "$@"
 fi
 unset KVSTORE_ALONE
 ip link set lo up

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Checks the types of the web console's scripts, lints them, and tests the console in headless Chromium.
 set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"
 for program in node npm chromium strace; do
   command -v $program >/dev/null || { echo "skipped console: $program is missing (tests/console/install-tools.sh)"; exit 0; }
 done
-unshare --map-root-user --net true 2>/dev/null || { echo "skipped console: no network namespace can be made here"; exit 0; }
+"${unshare[@]}" --net true 2>/dev/null || { echo "skipped console: no network namespace can be made here"; exit 0; }
 ./run --test-reporter=spec console.test.js
 ./run --test-reporter=spec diagnosis.test.js
 node_modules/.bin/tsc

@@ -19,8 +19,8 @@ quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/
 # offline COMMAND...: runs the command in a network namespace that has only a loopback interface, where that is possible.
 offline() {
   local PATH=$PATH:/usr/sbin:/sbin
-  if command -v ip >/dev/null && unshare --map-root-user --net true 2>/dev/null; then
-    unshare --map-root-user --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
+  if command -v ip >/dev/null && "${unshare[@]}" --net true 2>/dev/null; then
+    "${unshare[@]}" --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
   else
     "$@"
   fi

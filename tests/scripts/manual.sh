@@ -8,7 +8,7 @@ set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "$root/tools/dev/manual-words" | tail -n 1 | sed 's/^/= /'
-  unshare --map-root-user --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
+  "${unshare[@]}" --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
   build_jepsen
   "$root/tools/simulate" --help >/dev/null
   "$root/tools/simulate" metamorphic --help >/dev/null
@@ -17,7 +17,7 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   trap 'rm -rf "$snippets"' EXIT
   [ $# -gt 0 ] || "$root/tests/scripts/manual/build-snippets.sh" "$snippets"
   # The manual's ports are those of a cluster that a developer may have running.
-  KVSTORE_ALONE=$snippets/out/snippets unshare --map-root-user --net bash "$0" "$@"
+  KVSTORE_ALONE=$snippets/out/snippets "${unshare[@]}" --net bash "$0" "$@"
   exit
 fi
 snippets=$KVSTORE_ALONE

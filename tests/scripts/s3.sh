@@ -5,9 +5,9 @@ set -euo pipefail
 PATH=$PATH:$root/artifacts/monitoring/bin
 command -v weed >/dev/null || { echo "skipped s3: weed is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
 if [ -z "${KVSTORE_ALONE:-}" ]; then
-  unshare --map-root-user --net true 2>/dev/null || { echo "skipped s3: no network namespace can be made here"; exit 0; }
+  "${unshare[@]}" --net true 2>/dev/null || { echo "skipped s3: no network namespace can be made here"; exit 0; }
   build_product
-  KVSTORE_ALONE=1 exec unshare --map-root-user --net bash "$0"
+  KVSTORE_ALONE=1 exec "${unshare[@]}" --net bash "$0"
 fi
 unset KVSTORE_ALONE "${!AWS_@}" KVCTL_S3_MACHINE_ROLE
 ip link set lo up

@@ -4,9 +4,9 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
-  unshare --map-root-user --net true 2>/dev/null || { echo "skipped three-nodes: no network namespace can be made here"; exit 0; }
+  "${unshare[@]}" --net true 2>/dev/null || { echo "skipped three-nodes: no network namespace can be made here"; exit 0; }
   build_product
-  KVSTORE_ALONE=1 exec unshare --map-root-user --net bash "$0"
+  KVSTORE_ALONE=1 exec "${unshare[@]}" --net bash "$0"
 fi
 unset KVSTORE_ALONE KVSTORE_SERVER
 ip link set lo up

@@ -3,10 +3,10 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
-  unshare --map-root-user --net --mount true 2>/dev/null || { echo "skipped troubled nodes: no namespaces can be made here"; exit 0; }
+  "${unshare[@]}" --net --mount true 2>/dev/null || { echo "skipped troubled nodes: no namespaces can be made here"; exit 0; }
   command -v curl >/dev/null || { echo "skipped troubled nodes: curl is missing"; exit 0; }
   build_product
-  KVSTORE_ALONE=1 exec unshare --map-root-user --net --mount bash "$0"
+  KVSTORE_ALONE=1 exec "${unshare[@]}" --net --mount bash "$0"
 fi
 unset KVSTORE_ALONE
 ip link set lo up
