@@ -42,6 +42,10 @@ internal sealed class BalancePlanBuilder(ClusterSurvey survey, BalancingPolicy p
 
     public bool IsFree(GroupLoadSnapshot group) => group.Obstacle is null && !_taken.Contains(group.Id);
 
+    /// <summary>Whether a range that must move can leave the group, whatever the state of its replicas is.</summary>
+    public bool CanGive(GroupLoadSnapshot group) =>
+        !group.IsBackingOff && survey.Map.HandOffOf(group.Id) is null && !_taken.Contains(group.Id);
+
     /// <summary>
     /// Orders the available targets for a source. Targets with at least half as much spare capacity as the best target
     /// come first, in consistent-hash order for the source's largest range.

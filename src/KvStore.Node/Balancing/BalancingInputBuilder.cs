@@ -94,7 +94,7 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
             return new GroupLoadSnapshot(group.Id, bytes, share, trend.Load)
             {
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
-                BusyFor = isBusy ? trend.BusyFor : null, Tolerance = tolerance,
+                BusyFor = isBusy ? trend.BusyFor : null, Tolerance = tolerance, IsBackingOff = now < until,
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
                     ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off: {cause}"
                     : null),

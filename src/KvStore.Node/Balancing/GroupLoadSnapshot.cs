@@ -17,6 +17,9 @@ internal sealed record GroupLoadSnapshot(GroupId Id, long Bytes, long Share, dou
     /// <summary>Why the group cannot take part in a new hand-off now, or null if it can.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>Whether the group is waiting after an aborted hand-off.</summary>
+    public bool IsBackingOff { get; init; }
+
     /// <summary>The reason why the group's ranges cannot move until an operator acts, or null.</summary>
     public string? Blocker { get; init; }
 

@@ -157,8 +157,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
             (status.Keys, status.Bytes) = ((ulong)parts.Sum(part => part!.Keys), (ulong)parts.Sum(part => part!.Bytes));
         var outage = OutageOf(keyspace, map, reports);
         (status.Outage, status.Lost) = (outage?.Text ?? "", outage?.IsLost ?? false);
-        status.PlacementViolation =
-            keyspace.Placement.IsNone ? "" : outage?.Text ?? PolicyViolations.Of(map, keyspace, LeaderOf) ?? "";
+        status.PlacementViolation = keyspace.Placement.IsNone ? ""
+            : outage?.Text ?? PolicyViolations.Of(map, keyspace, LeaderOf, node.RoundTrips.Unresponsive) ?? "";
         return status;
 
         NodeId? LeaderOf(GroupId group) =>

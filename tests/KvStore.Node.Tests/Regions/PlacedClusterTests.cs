@@ -43,6 +43,41 @@ public sealed class PlacedClusterTests
     }
 
     [Fact]
+    public void A_range_follows_its_policy_out_of_a_group_with_a_dead_voter()
+    {
+        using var world = Start("eu us us us ap");
+        var wanted = new KeyspaceRecord { Name = "orders", Origin = new() { RequestId = 1 } };
+        var orders = world.Run(world.Nodes[0].Node.Keyspaces.CreateAsync(wanted, world.SoonEnough)).Id;
+        Place(world, Policy("eu,us", SurvivalGoal.Region), orders);
+        var before = GroupOfOrders();
+        world.Nodes[0].Kill();
+        world.RunFor(TimeSpan.FromSeconds(5));
+
+        Place(world, Policy("us", SurvivalGoal.Zone, readers: "ap"), orders);
+
+        Assert.NotEqual(before, GroupOfOrders());
+
+        GroupId GroupOfOrders() => world.Map.Ranges.Single(range => range.Keyspace == orders).Group;
+    }
+
+    [Fact]
+    public void A_violation_names_the_node_that_a_move_waits_for()
+    {
+        using var world = Start("eu us us us ap");
+        var wanted = new KeyspaceRecord { Name = "orders", Origin = new() { RequestId = 1 } };
+        var policy = Policy("us", SurvivalGoal.Zone);
+        Place(world, policy, world.Run(world.Nodes[0].Node.Keyspaces.CreateAsync(wanted, world.SoonEnough)).Id);
+        world.Nodes[3].Kill();
+        world.RunFor(TimeSpan.FromSeconds(5));
+
+        world.Run(world.Nodes[0].Node.Keyspaces.PlaceAsync(KeyspaceId.Default, policy, world.SoonEnough));
+        world.RunFor(TimeSpan.FromSeconds(5));
+
+        Assert.EndsWith($"which has a voter on the unresponsive node {world.Nodes[3].Id}", PolicyViolations.Of(
+            world.Map, world.Map.Find(KeyspaceId.Default)!, static _ => null, [world.Nodes[3].Id]));
+    }
+
+    [Fact]
     public void A_group_takes_a_weaker_policy_only_if_it_owns_no_lease()
     {
         using var world = Start("eu us ap", groups: 4);
@@ -160,7 +195,7 @@ public sealed class PlacedClusterTests
     private static void Place(VirtualCluster world, PlacementPolicy policy, KeyspaceId? keyspace = null)
     {
         var id = keyspace ?? KeyspaceId.Default;
-        world.Run(world.Nodes[0].Node.Keyspaces.PlaceAsync(id, policy, world.SoonEnough));
+        world.Run(world.Nodes.First(node => node.IsUp).Node.Keyspaces.PlaceAsync(id, policy, world.SoonEnough));
         for (var end = world.Clock.Now + Enough; ViolationOf(world, id) is { } violation;)
         {
             Assert.True(world.Clock.Now < end, violation);
