@@ -5,14 +5,14 @@ set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
 claim_cluster
-version=0.0.1-test.$$ newer=99.0.0-test.$$
+version=0.0.2-test.$$ released=0.0.1-test.$$ newer=99.0.0-test.$$
 packages=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
 pids=()
 cleanup() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
-  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvstore.collections,kvstore.testing,kvctl}/{"$version","$newer"}
+  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvstore.collections,kvstore.testing,kvctl}/{"$version","$released","$newer"}
 }
 trap cleanup EXIT
 cd "$directory"
@@ -75,6 +75,8 @@ with_node() {
     kill -0 $node 2>/dev/null || { echo "$name: the node ended"; cat "$directory/node"; exit 1; }
   done
   tour "$name, an embedded node" "http://127.0.0.1:$port" "$@"
+  curl --silent --show-error --noproxy '*' "http://127.0.0.1:$port/v1/keyspaces/default/keys?prefix=user/" >"$directory/out"
+  grep -q '"value":"ada"' "$directory/out" || { echo "$name: the HTTP API lists no user"; cat "$directory/out" "$directory/node"; exit 1; }
   kill $node; wait $node || { echo "$name: the node ended with $?"; cat "$directory/node"; exit 1; }
   rm -rf "$directory/data"
 }
@@ -161,10 +163,25 @@ done
 with_node "project references" other/central/bin/Release/net10.0/app
 tour "project references, three nodes" "$KVCTL_ENDPOINTS" plain/bin/Release/net10.0/app
 
-# Each has what it needs of KvStore.Protocol in its own version.
+# The server has its own copies of the SDK and of KvStore.Protocol, so the two packages can have any versions.
+! grep -q 'id="KvStore.Client"' "$packages/kvstore.server/$version/kvstore.server.nuspec" || { echo "the server package depends on the client package"; exit 1; }
 quietly dotnet pack other/kvstore/src/KvStore.Client -c Release -p:Version=$newer -o feed
 service $newer
 with_node "a newer client" service/out/app
+
+# The HTTP API of the released server 0.5.0 runs on the application's SDK, so all of its routes are checked with this one.
+if has_commit 0.5.0; then
+  build_release 0.5.0
+  quietly dotnet pack "$release_root/src/KvStore.Server" -c Release -p:BuildProjectReferences=false -p:PackageVersion=$released -p:NuGetAudit=false -p:RunAnalyzers=false -o feed
+  project released "$(package KvStore.Client $version)" "$(package KvStore.Server $released)"
+  echo 'return (int)typeof(KvStore.Server.KvStoreServer).Assembly.EntryPoint!.Invoke(null, [args])!;' >released/Program.cs
+  quietly dotnet build released -c Release -o released/out
+  cmp released/out/KvStore.Client.dll "$packages/kvstore.client/$version/lib/net10.0/KvStore.Client.dll"
+  KVCTL=$release_kvctl KVSTORE_SERVER=$directory/released/out/app KVCOMPAT_PORT=$((base_port + 5)) quietly bash "$root/tests/releases/0.5.0/programs/http.sh"
+  echo "= the server package 0.5.0 with this client"
+else
+  echo "skipped the server package 0.5.0: this clone lacks that commit"
+fi
 
 quietly dotnet tool install kvctl --version $version --tool-path tool
 [ "$(tool/kvctl get user/1)" = ada ]

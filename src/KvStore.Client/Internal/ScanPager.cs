@@ -21,7 +21,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
         await foreach (var page in PagesAsync(range, left, CountOnly.No, cancellationToken).ConfigureAwait(false))
         {
-            foreach (var kv in page.Response.Kvs)
+            foreach (var kv in page.Answer.Kvs)
             {
                 yield return KvEntry.From(kv);
                 if (--left == 0) yield break;
@@ -33,7 +33,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     {
         long count = 0;
         await foreach (var page in CountPagesAsync(range, cancellationToken).ConfigureAwait(false))
-            count += (long)page.Response.Count;
+            count += (long)page.Answer.Count;
         return count;
     }
 

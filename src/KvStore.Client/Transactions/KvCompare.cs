@@ -8,11 +8,11 @@ namespace KvStore.Client.Transactions;
 /// key in it, so it also holds if the interval is empty. For a missing key, the version, revisions and lease are 0, and
 /// every comparison of the value is false.
 /// </summary>
-public sealed class KvCompare
+public sealed partial class KvCompare
 {
-    private KvCompare(V1.Compare message) => Message = message;
+    private KvCompare(V1.Compare message) => Condition = message;
 
-    internal V1.Compare Message { get; }
+    internal V1.Compare Condition { get; }
 
     /// <summary>
     /// Compares a key's value in unsigned byte order, in which "9" is greater than "10". To compare numbers, use

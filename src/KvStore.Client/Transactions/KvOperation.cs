@@ -102,7 +102,7 @@ public sealed class KvOperation
         IEnumerable<KvOperation> otherwise)
     {
         var nested = new V1.TransactionRequest();
-        nested.Compares.AddRange(when.Select(c => c.Message));
+        nested.Compares.AddRange(when.Select(c => c.Condition));
         nested.Success.AddRange(then.Select(o => o.Message));
         nested.Failure.AddRange(otherwise.Select(o => o.Message));
         return new(new V1.TransactionOperation { Transaction = nested });

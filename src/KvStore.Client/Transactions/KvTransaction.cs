@@ -57,7 +57,7 @@ public sealed class KvTransaction
     /// </summary>
     public KvTransaction When(params IEnumerable<KvCompare> compares)
     {
-        _request.Compares.AddRange(compares.Select(c => c.Message));
+        _request.Compares.AddRange(compares.Select(c => c.Condition));
         return this;
     }
 

@@ -20,7 +20,7 @@ internal sealed class SnapshotScan(KvKeyspace keyspace, KvScanOptions options)
         {
             hasSeveralRanges = page.HasSeveralSnapshots;
             if (hasSeveralRanges) break;
-            foreach (var kv in page.Response.Kvs)
+            foreach (var kv in page.Answer.Kvs)
             {
                 yield return KvEntry.From(kv);
                 if (--left == 0) yield break;
@@ -41,7 +41,7 @@ internal sealed class SnapshotScan(KvKeyspace keyspace, KvScanOptions options)
             if (page.HasSeveralSnapshots)
                 return await (await TakeAsync(range, cancellationToken).ConfigureAwait(false))
                     .CountAsync(range, cancellationToken).ConfigureAwait(false);
-            count += (long)page.Response.Count;
+            count += (long)page.Answer.Count;
         }
         return count;
     }

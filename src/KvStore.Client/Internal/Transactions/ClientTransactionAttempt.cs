@@ -232,7 +232,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         await foreach (var page in pages.ConfigureAwait(false))
         {
             Record(null, page, page.Covered, KvScanOrder.Ascending);
-            count += (long)page.Response.Count;
+            count += (long)page.Answer.Count;
         }
         return count;
     }
@@ -267,7 +267,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     private static IEnumerable<KvEntry> Merge(ScanPage page, WriteBuffer own, KvScanOptions options)
     {
-        var stored = page.Response.Kvs.Select(KvEntry.From);
+        var stored = page.Answer.Kvs.Select(KvEntry.From);
         if (own.IsEmpty) return stored;
         var byKey = own.AddedKeys.Any() ? stored.ToDictionary(entry => entry.Key, entry => (KvEntry?)entry) : null;
         var written = own.PutsIn(page.Covered).Select(put => options.Content == KvScanContent.KeysOnly
@@ -283,7 +283,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
-            return Reads.Add(last, page.Response.Header, interval, order);
+            return Reads.Add(last, page.Answer.Header, interval, order);
         }
     }
 

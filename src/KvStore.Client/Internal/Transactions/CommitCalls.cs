@@ -24,7 +24,7 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         // The commit is routed by its first key. Put the contended key first, so that the commit reaches the leader
         // that has granted this client the turn to update that key.
         if (turn is not null)
-            conditions = conditions.OrderBy(each => !each.Message.Key.Span.SequenceEqual(turn.Key.Span));
+            conditions = conditions.OrderBy(each => !each.Condition.Key.Span.SequenceEqual(turn.Key.Span));
         var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
             .Then(writes?.ToOperations(keyspace.Limits) ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
         if (transaction.IsEmpty) return true;

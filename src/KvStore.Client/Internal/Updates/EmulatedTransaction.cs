@@ -37,7 +37,7 @@ internal sealed class EmulatedTransaction
         if (KvTransaction.FirstKey(original) is { IsEmpty: false } first)
             Request.Compares.Add(Constant(first.Memory, holds: true));
         Request.Compares.AddRange(_usedKeys.Select(
-            key => KvCompare.ModRevision(key).EqualTo(_entries.GetValueOrDefault(key).ModRevision).Message));
+            key => KvCompare.ModRevision(key).EqualTo(_entries.GetValueOrDefault(key).ModRevision).Condition));
     }
 
     public V1.TransactionRequest Request { get; }
@@ -57,7 +57,7 @@ internal sealed class EmulatedTransaction
     }
 
     private static V1.Compare Constant(KvBytes key, bool holds) =>
-        (holds ? KvCompare.Version(key).AtLeast(0) : KvCompare.Version(key).LessThan(0)).Message;
+        (holds ? KvCompare.Version(key).AtLeast(0) : KvCompare.Version(key).LessThan(0)).Condition;
 
     private V1.Compare Rewrite(V1.Compare compare)
     {

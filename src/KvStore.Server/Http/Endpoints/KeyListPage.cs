@@ -54,8 +54,8 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
         await foreach (var page in pager.ReadPagesAsync(keys, limit - Count + 1, cancellationToken)
             .ConfigureAwait(false))
         {
-            _positions.Add(new(page.Covered, page.Response.Header.RangeId, page.Response.Header.Revision));
-            foreach (var entry in page.Response.Kvs.Select(KvEntry.From))
+            _positions.Add(new(page.Covered, page.Answer.Header.RangeId, page.Answer.Header.Revision));
+            foreach (var entry in page.Answer.Kvs.Select(KvEntry.From))
             {
                 if (Rest is not { } rest || !KeyIntervals.Contains(rest, entry.Key)) continue;
                 if (Count == limit || _bytes >= BytesMax) return true;

@@ -98,7 +98,7 @@ internal sealed class TransactionJson(HttpCall call)
         {
             json.Memory.Add((long)BytesPerTokenCharacter * token.Length);
             return WatchPositions.Parse(token) is { } read && read.Keyspace == call.Target.Keyspace
-                ? read.Entries.Select(part => KvCompare.UnchangedSince(part.Interval, part.Revision).Message)
+                ? read.Entries.Select(part => KvCompare.UnchangedSince(part.Interval, part.Revision).Condition)
                 : throw json.Invalid("unchanged: expected the readToken of a list in this keyspace");
         }
         var (key, end) = ReadKeys(json);

@@ -1,8 +1,12 @@
 using Grpc.Core;
+using KvStore.Client.Internal.ReleasedServer;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>A channel to the handlers of a node in this process. The node's HTTP API uses the SDK through it.</summary>
+/// <summary>
+/// A channel to the handlers of an embedded node of release 0.5.0, whose HTTP API uses this assembly. That release
+/// binds to the name and namespace of this class.
+/// </summary>
 internal sealed class InProcessChannel(CallInvoker invoker) : ChannelBase(Address)
 {
     private const string Address = "localhost:0";
@@ -14,7 +18,7 @@ internal sealed class InProcessChannel(CallInvoker invoker) : ChannelBase(Addres
     public static KvClient CreateClient(CallInvoker invoker, KvClientOptions options)
     {
         options.Transport = KvTransport.Unary;
-        var client = new KvClient([Address], options, _ => new InProcessChannel(invoker));
+        var client = new KvClient([Address], options, _ => new InProcessChannel(new TranslatingInvoker(invoker)));
         client.Dispatcher.Connections.To(Address).Reachability.MarkAnswered();
         return client;
     }
