@@ -185,7 +185,8 @@ public sealed class PlacedClusterTests
         var regions = nodes.Split(' ');
         var world = VirtualCluster.Started(seed: 1, regions.Length, options => options with
         {
-            Founders = [.. options.Founders.Select((founder, i) => founder with { Region = regions[i] })],
+            Founders =
+                [.. options.Founders.Select((founder, i) => founder with { Region = regions[i], Zone = $"z{i}" })],
             MoveBackAfter = TimeSpan.FromSeconds(3), DataGroups = groups ?? options.DataGroups,
         });
         world.Network.Regions = new RegionLayout(["eu", "us", "ap"], TimeSpan.FromMilliseconds(60));
