@@ -63,7 +63,7 @@ internal sealed record Failure(ErrorCode Code, string Message)
         new(error.Code == ErrorCode.TokenExpired ? ErrorCode.Unavailable : error.Code, error.Message)
     {
         Reported = error,
-            Reason = ToPublic(ErrorReasons.Of(error)),
+        Reason = ToPublic(ErrorReasons.Of(error)),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
         Range = error is { Range.Keyspace.Length: 0, RangeKeyspace.Length: > 0 }
