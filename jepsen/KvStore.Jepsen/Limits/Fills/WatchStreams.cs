@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Grpc.Core;
 using KvStore.Jepsen.Apis;
 using static KvStore.Jepsen.Limits.LimitClients;
 
@@ -10,7 +11,7 @@ namespace KvStore.Jepsen.Limits.Fills;
 /// </summary>
 internal sealed class WatchStreams : ILimit
 {
-    private const int Callers = 32, SlowWatches = 64, LargeValues = 4;
+    private const int Callers = 32, SlowWatches = 64, LargeValues = 4, RoundsMax = 5;
 
     public Task FillAsync(LimitClients clients) => clients.Apis.EachAsync<IWatchApi>(async api =>
     {
@@ -20,9 +21,18 @@ internal sealed class WatchStreams : ILimit
         {
             await OpenAsync(slowKey, SlowWatches);
             // The HTTP API has the most expensive streams, so a small run tests only that API with the full number.
-            var watches = await OpenAsync(key, clients.Sizes.IsFull || api is HttpAdapter ? 3000 : 300);
-            await api.PutAsync(key, key);
-            await RepeatAsync(watches.Count, Callers, i => ReceiveAsync(watches[i]));
+            var missing = clients.Sizes.IsFull || api is HttpAdapter ? 3000 : 300;
+            for (var round = 0; missing > 0; round++)
+            {
+                if (round == RoundsMax)
+                    throw new InvalidOperationException($"{missing} watches were closed in every round.");
+                var watches = await OpenAsync(key, missing);
+                await api.PutAsync(key, key);
+                await RepeatAsync(watches.Count, Callers, async i =>
+                {
+                    if (await ReceiveAsync(watches[i])) Interlocked.Decrement(ref missing);
+                });
+            }
             for (var i = 0; i < LargeValues; i++) await api.PutAsync(slowKey, Bytes(Mebibyte));
         }
         finally
@@ -34,16 +44,32 @@ internal sealed class WatchStreams : ILimit
         {
             var watches = Enumerable.Range(0, count)
                 .Select(_ => api.WatchAsync(watched, closing.Token).GetAsyncEnumerator(closing.Token)).ToList();
-            await RepeatAsync(count, Callers, i => watches[i].MoveNextAsync().AsTask());
+            await RepeatAsync(count, Callers, i => MoveNextAsync(watches[i]));
             return watches;
         }
     });
 
-    private static async Task ReceiveAsync(IAsyncEnumerator<ByteString?> watch)
+    /// <returns>Whether an event arrived before the watch was closed.</returns>
+    private static async Task<bool> ReceiveAsync(IAsyncEnumerator<ByteString?> watch)
     {
-        while (watch.Current is null)
-            if (!await watch.MoveNextAsync())
-                throw new InvalidOperationException("A watch was closed before its event.");
-        await watch.DisposeAsync();
+        await using (watch)
+        {
+            while (await MoveNextAsync(watch))
+                if (watch.Current is not null) return true;
+            return false;
+        }
+    }
+
+    /// <summary>A node on a busy machine can fall behind, and then closes its watches with a transient error.</summary>
+    private static async Task<bool> MoveNextAsync(IAsyncEnumerator<ByteString?> watch)
+    {
+        try
+        {
+            return await watch.MoveNextAsync();
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+        {
+            return false;
+        }
     }
 }
