@@ -5,6 +5,7 @@ using KvStore.Node;
 using KvStore.Protocol.Queues;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Requests;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal.Recipes;
 using sdk::KvStore.Client.Internal.Recipes.Jobs;
@@ -113,9 +114,8 @@ internal static class QueueEndpoints
             await ReplaceJobAsync(call, job, table.FailureWrites(job.Id, stored.Value.Memory, job.Attempt, reason))
                 .ConfigureAwait(false);
         }
-        catch (RpcException e) when (job.Attempt < retries.MaxAttempts
-            && e.Trailers.GetValueBytes(Requests.Errors.Trailer) is { } details
-            && Error.Parser.ParseFrom(details).Code == ErrorCode.QuotaExceeded)
+        catch (Exception e) when (job.Attempt < retries.MaxAttempts
+            && Errors.Of(e) is { Code: NodeErrorCode.QuotaExceeded })
         {
             await RetryDelayLock.QueueAsync(client, new KvFence(job.Fence.Lock, job.Fence.Token),
                 retries.DelayAfter(job.Attempt), call.Ended).ConfigureAwait(false);
