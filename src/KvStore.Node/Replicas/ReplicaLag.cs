@@ -15,6 +15,7 @@ internal sealed class ReplicaLag
     private const long Never = long.MaxValue;
 
     private long _outdatedSince = Never;
+    private ulong _applied;
 
     /// <summary>Whether the last check found the replica out of date, however briefly.</summary>
     public bool IsSuspected => Volatile.Read(ref _outdatedSince) != Never;
@@ -27,9 +28,10 @@ internal sealed class ReplicaLag
     {
         var view = replica.View;
         var hasLeader = view.Leader != NodeId.None;
-        // A sole voter misses no acknowledged write, because it acknowledges a write only after applying it.
+        // A leader acknowledges a write only after applying it, so no replica is better than a leader that is merely
+        // slow. A leader that applies nothing may have been replaced, unless it is the sole voter.
         if (hasLeader && (options.RecoveryPointInterval is null || Readiness.IsFresh(replica, now)
-            || view.Configuration.IsSoleVoter(replica.Id)))
+            || view.Configuration.IsSoleVoter(replica.Id) || (view.IsLeader && HasAdvanced(replica.Applied))))
         {
             Volatile.Write(ref _outdatedSince, Never);
             return null;
@@ -40,4 +42,6 @@ internal sealed class ReplicaLag
             $"this node has {(hasLeader ? "lagged behind the" : "seen no")} leader of group {replica.Group} for "
             + $"{options.WatchLeaderlessMax.TotalSeconds:0.#} s and may be missing changes; resume on another node");
     }
+
+    private bool HasAdvanced(LogIndex applied) => Interlocked.Exchange(ref _applied, applied.Value) < applied.Value;
 }

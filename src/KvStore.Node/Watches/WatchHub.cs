@@ -67,10 +67,12 @@ internal sealed class WatchHub : NodeWorker
     public long Bytes => Count * BytesPerWatch + _budget.Bytes;
 
     /// <summary>Opens a watch on a range that the caller has obtained through a consistent read. Thread-safe.</summary>
-    /// <exception cref="NodeException">The start revision is compacted or in the future, or there are too many
-    /// watches.</exception>
+    /// <exception cref="NodeException">The start revision is compacted or in the future, there are too many
+    /// watches, or the replica lags.</exception>
     public Watch Open(WatchQuery query, IWatchSink sink, GroupReplica replica, OwnedRange owned)
     {
+        // Refuse before confirming, because a client whose watch was confirmed may choose the same replica again.
+        if (replica.Lag.Check(replica, _options, _time.Now) is { } lag) throw new NodeException(lag);
         if (_memory.Level >= MemoryLevel.NearlyFull && Count >= WatchesMaxWhenShort)
             throw new NodeException(_memory.Error("further watches are refused; try again later or on another node"));
         if (Interlocked.Increment(ref _count) > _options.WatchesMax)

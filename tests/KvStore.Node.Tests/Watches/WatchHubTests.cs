@@ -185,6 +185,27 @@ public class WatchHubTests
         harness.Now += TimeSpan.FromSeconds(2);
         harness.Drain();
         Assert.Equal(NodeErrorCode.Unavailable, watch.End!.Code);
+        Assert.Equal(NodeErrorCode.Unavailable, Assert.Throws<NodeException>(() => harness.Open("a")).Error.Code);
+    }
+
+    [Theory]
+    [InlineData(RaftRole.Leader, false)]
+    [InlineData(RaftRole.Follower, true)]
+    public void Only_a_leader_keeps_its_watches_while_it_applies_late(RaftRole role, bool ends)
+    {
+        using var harness = new HubHarness();
+        var watch = harness.Open("a");
+        harness.Replica.View = harness.Replica.View with
+        {
+            Role = role, Configuration = new Configuration([new ReplicaId(1), new ReplicaId(2)]),
+        };
+        for (var second = 0; second < 10; second++)
+        {
+            harness.Replica.Applied = harness.Replica.Applied.Next;
+            harness.Now += TimeSpan.FromSeconds(1);
+            harness.Drain();
+        }
+        Assert.Equal(ends, watch.End is not null);
     }
 
     [Fact]
