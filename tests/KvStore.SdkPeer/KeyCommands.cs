@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using KvStore.Client;
-using KvStore.Client.Leases;
 using KvStore.Client.Recipes;
 
 namespace KvStore.SdkPeer;

@@ -21,7 +21,8 @@ internal sealed class WatchCommands(Connection connection)
         while (watch.Changes.Count == 0)
             if (!await watch.ReceiveAsync()) return null;
         var change = watch.Changes.Dequeue();
-        return [change.Kind.ToString().ToLowerInvariant(), change.KeyText, change.ValueText, change.Previous?.ValueText];
+        var kind = change.Kind.ToString().ToLowerInvariant();
+        return [kind, change.KeyText, change.ValueText, change.Previous?.ValueText];
     }
 
     public string? ResumeToken(string prefix) => connection.Held<OpenWatch>(prefix).Position?.ToString();
