@@ -133,12 +133,10 @@ internal sealed class Dispatcher
     /// <summary>Creates a dispatcher that shares this one's routing state, and sends every call to one node.</summary>
     public Dispatcher ForRequest(CallInvoker node, KvClientOptions options, WriteIdSource writeIds)
     {
-        Dispatcher? view = null;
-        var reachability = new Reachability(isEndpoint: true, _time);
-        reachability.MarkAnswered();
-        var connections = new ConnectionTable(
-            address => new(address, node, channel: null, reachability, _backoff, KvTransport.Unary, view!));
-        return view = new Dispatcher(connections, Topology, options, _backoff, Log, this, writeIds);
+        var view = new Dispatcher(new ConnectionTable(create: null), Topology, options, _backoff, Log, this, writeIds);
+        view.Connections.Only = new NodeConnection(Topology.Endpoints[0], node, channel: null,
+            new Reachability(isEndpoint: true, _time), _backoff, KvTransport.Unary, view);
+        return view;
     }
 
     /// <summary>Starts a new operation and takes ownership of it.</summary>
@@ -382,7 +380,7 @@ internal sealed class Dispatcher
         _retries.AddUntilMap(operation);
         var refresh = Topology.RefreshAsync();
         // A shared topology notifies only its owner.
-        if (_writeIds != WriteIdSource.Sessions)
+        if (Connections.Only is not null)
             _ = refresh.ContinueWith(done => OnRefreshed(done.Result), TaskScheduler.Default);
     }
 

@@ -10,6 +10,7 @@ using KvStore.Server.Pipeline;
 using KvStore.Shared.Versions;
 using Microsoft.AspNetCore.Http;
 using sdk::KvStore.Client;
+using sdk::KvStore.Client.Internal.Sessions;
 using sdk::KvStore.Client.Leases;
 
 namespace KvStore.Server.Http;
@@ -64,13 +65,22 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
 
     /// <summary>Returns the SDK's lease API, for a route without a keyspace.</summary>
     public KvLeases CreateLeaseClient() =>
-        (_client = backend.Clients.Create(Connect(), null, "default", KvLockScope.Cluster)).Leases;
+        (_client = backend.Clients.Create(Connect(), WriteIdSource.None, "default", KvLockScope.Cluster)).Leases;
 
     /// <summary>Creates a view of the node's SDK client for the keyspace in the path, and for this request.</summary>
     /// <param name="firstWrite">The result of <see cref="BeginWriteAsync"/>.</param>
+    public KvClient CreateClient(WriteId? firstWrite = null) => _client = firstWrite is null
+        ? backend.Clients.Create(Connect(), WriteIdSource.None, target.Keyspace, KvLockScope.Cluster)
+        : backend.Clients.Create(new WriteIdSequence(Connect(), firstWrite).Invoker, WriteIdSource.Invoker,
+            target.Keyspace, KvLockScope.Cluster);
+
+    /// <summary>
+    /// Creates the view that takes a job. It opens a session, because the write that starts the job must be repeated
+    /// after a failover. An attempt would otherwise be counted although no worker has received the job.
+    /// </summary>
     /// <param name="lockScope">Whether the names of the client's locks include the keyspace.</param>
-    public KvClient CreateClient(WriteId? firstWrite = null, KvLockScope lockScope = KvLockScope.Cluster) =>
-        _client = backend.Clients.Create(Connect(), firstWrite, target.Keyspace, lockScope);
+    public KvClient CreateWorkerClient(KvLockScope lockScope) =>
+        _client = backend.Clients.Create(Connect(), WriteIdSource.Sessions, target.Keyspace, lockScope);
 
     /// <summary>Sends a JSON object with the members that the callback writes.</summary>
     public Task SendJsonAsync(Action<Utf8JsonWriter> members) =>

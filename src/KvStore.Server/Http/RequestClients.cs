@@ -15,17 +15,14 @@ internal sealed class RequestClients(Node.KvNode node, Func<ClusterMap> describe
     private volatile StateMachine.Placement.ClusterMap? _learned;
 
     /// <param name="calls">Makes nested calls as the request's caller.</param>
-    /// <param name="firstWrite">The id of the first write, or null if the request has no idempotency key.</param>
-    public KvClient Create(CallInvoker calls, WriteId? firstWrite, string keyspace, KvLockScope lockScope)
+    public KvClient Create(CallInvoker calls, WriteIdSource writeIds, string keyspace, KvLockScope lockScope)
     {
         if (node.Map is { } map && !ReferenceEquals(map, _learned))
         {
             _routing.Update();
             _learned = map;
         }
-        return firstWrite is null ? _routing.CreateView(calls, WriteIdSource.None, keyspace, lockScope)
-            : _routing.CreateView(new WriteIdSequence(calls, firstWrite).Invoker, WriteIdSource.Invoker, keyspace,
-                lockScope);
+        return _routing.CreateView(calls, writeIds, keyspace, lockScope);
     }
 
     public void Dispose() => _routing.Dispose();

@@ -89,7 +89,8 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, HttpContext origin
             cancellation.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
         // Each call has its own HttpContext, because it may outlive the request, whose context is then reused.
         var http = new DefaultHttpContext { RequestAborted = cancellation.Token };
-        (http.Connection.ClientCertificate, http.Connection.RemoteIpAddress) = (_certificate, _address);
+        http.Connection.RemoteIpAddress = _address;
+        if (_certificate is not null) http.Connection.ClientCertificate = _certificate;
         (http.Request.Scheme, http.Request.Host) = (_scheme, _host);
         http.Features.Set(_tls);
         http.Features.Set(_caller);
@@ -109,7 +110,8 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, HttpContext origin
         }
         finally
         {
-            await cancellation.CancelAsync().ConfigureAwait(false);
+            // This stops any work that the handler of a stream has left running.
+            if (method.Type != MethodType.Unary) await cancellation.CancelAsync().ConfigureAwait(false);
         }
     }
 

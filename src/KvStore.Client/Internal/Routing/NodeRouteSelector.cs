@@ -14,6 +14,7 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
     /// <returns>Null if a newer cluster map is needed first.</returns>
     public NodeRoute? To(GroupRoute group, ulong node, int attempt)
     {
+        if (connections.Only is { } only) return new NodeRoute(only, IsForwarded: true);
         // The leader is unknown. If a replica is directly reachable, wait for a map that names the leader. Otherwise go
         // through an endpoint, whose node may not know the leader either but can forward to the replicas.
         if (node == 0) return HasReachableReplica(group) ? null : ThroughEndpoint(attempt, direct: null);

@@ -3,14 +3,18 @@ using System.Collections.Concurrent;
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>The connections of a client, one per node address, each created on first use. Thread-safe.</summary>
-internal sealed class ConnectionTable(Func<string, NodeConnection> create)
+/// <param name="create">Null for a table that has <see cref="Only"/> one connection.</param>
+internal sealed class ConnectionTable(Func<string, NodeConnection>? create)
 {
-    private readonly ConcurrentDictionary<string, Lazy<NodeConnection>> _connections =
-        new(concurrencyLevel: 1, capacity: 1, StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<NodeConnection>>? _connections =
+        create is null ? null : new(StringComparer.Ordinal);
 
-    public IEnumerable<NodeConnection> Made => _connections.Values.Where(c => c.IsValueCreated).Select(c => c.Value);
+    /// <summary>The connection that serves every address, or null if each address has its own.</summary>
+    public NodeConnection? Only { get; set; }
 
-    public NodeConnection To(string address) =>
-        _connections.TryGetValue(address, out var known)
-            ? known.Value : _connections.GetOrAdd(address, a => new Lazy<NodeConnection>(() => create(a))).Value;
+    public IEnumerable<NodeConnection> Made => Only is { } only
+        ? [only] : _connections!.Values.Where(c => c.IsValueCreated).Select(c => c.Value);
+
+    public NodeConnection To(string address) => Only ?? (_connections!.TryGetValue(address, out var known)
+        ? known.Value : _connections.GetOrAdd(address, a => new Lazy<NodeConnection>(() => create!(a))).Value);
 }

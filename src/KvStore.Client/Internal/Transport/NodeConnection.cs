@@ -24,7 +24,6 @@ internal sealed class NodeConnection
         _backoff = backoff;
         Invoker = invoker;
         Kv = new Kv.KvClient(Invoker);
-        Cluster = new Cluster.ClusterClient(Invoker);
         Reachability = reachability;
         ForwardingSender = new UnarySender(this, dispatcher);
         Sender = transport == KvTransport.Unary
@@ -39,7 +38,7 @@ internal sealed class NodeConnection
 
     public Kv.KvClient Kv { get; }
 
-    public Cluster.ClusterClient Cluster { get; }
+    public Cluster.ClusterClient Cluster => field ??= new(Invoker);
 
     public IOperationSender Sender { get; }
 

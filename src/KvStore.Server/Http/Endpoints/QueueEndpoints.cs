@@ -64,7 +64,7 @@ internal static class QueueEndpoints
                 Wait = json.Milliseconds("waitMs", LockEndpoints.WaitMillisecondsMax) ?? TimeSpan.Zero,
             },
             json.Flag("keyspaceLocks") == true ? KvLockScope.Keyspace : KvLockScope.Cluster)).ConfigureAwait(false);
-        var table = TableOf(call, call.CreateClient(lockScope: scope), retries);
+        var table = TableOf(call, call.CreateWorkerClient(scope), retries);
         if (await JobDispatcher<KvWorkItem>.TakeAsync(table, locks, locks.Wait, call.Ended).ConfigureAwait(false)
             is not { } job)
         {

@@ -21,7 +21,8 @@ internal static class JsonOutput
     /// <summary>Returns an object with the members that the callback writes.</summary>
     public static ReadOnlyMemory<byte> Serialize(Action<Utf8JsonWriter> members)
     {
-        var buffer = new ArrayBufferWriter<byte>();
+        // The JSON writer would grow a smaller buffer by 4 KiB as soon as its worst-case estimate does not fit.
+        var buffer = new ArrayBufferWriter<byte>(1 << 10);
         using (var json = new Utf8JsonWriter(buffer, Options))
         {
             json.WriteStartObject();
