@@ -242,6 +242,7 @@ public sealed class GroupStateMachine
         _groupTime = Math.Max(_groupTime, payload.GroupTime);
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
         _entry.Begin(entry, _groupTime, payload.ClusterVersion, payload.ValueBytesMax);
+        _rangeCommands.BeginEntry();
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime, entry.Term, payload.ClusterVersion);
         _locks.ForgetEvents();

@@ -36,6 +36,8 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// </summary>
     public bool IsBlocked { get; set; }
 
+    public void BeginEntry() => _answerBytes = 0;
+
     public void Apply(ReadOnlySpan<byte> bytes, ulong groupTime, List<CommandResult>? results)
     {
         var batch = RangeCommandsView.Read(bytes);
@@ -69,7 +71,6 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// <summary>Makes the writes of the current entry visible to readers, atomically for each range.</summary>
     public void Publish()
     {
-        _answerBytes = 0;
         foreach (var range in _written) range.Publish();
         _written.Clear();
     }
@@ -122,8 +123,18 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         }
     }
 
+    /// <summary>Like <see cref="Replay"/>, but for a decision, whose result nothing else limits or counts.</summary>
+    public CommandResult ReplayDecision(HostedRange range, in CommandResult stored)
+    {
+        if (!stored.HasDigests) return stored;
+        if (_answerBytes >= AnswerBytesMax) return ResultsTooLarge(range);
+        var restored = Replay(range, stored);
+        _answerBytes += restored.ContentBytes;
+        return restored;
+    }
+
     /// <summary>Converts a result of <see cref="FindAnswer"/> to the result that the retry returns.</summary>
-    public CommandResult Replay(HostedRange range, in CommandResult stored)
+    private CommandResult Replay(HostedRange range, in CommandResult stored)
     {
         if (!stored.HasDigests) return stored;
         var restored = LargeResults.Restore(stored, range);

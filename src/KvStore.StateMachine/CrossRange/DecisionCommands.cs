@@ -48,7 +48,8 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         if (writes.UseSession(id, command.LowestAwaited, range, entry.Now, out var session) is { } refusal)
             return refusal;
         if (command.Sequence == 0) return Execute(command, range, own);
-        if (writes.FindAnswer(range, session, command.Sequence) is { } earlier) return writes.Replay(range, earlier);
+        if (writes.FindAnswer(range, session, command.Sequence) is { } earlier)
+            return writes.ReplayDecision(range, earlier);
         var result = Execute(command, range, own);
         if (result.IsFinal)
             sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result),

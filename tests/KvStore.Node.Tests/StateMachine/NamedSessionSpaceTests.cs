@@ -92,6 +92,20 @@ public sealed class NamedSessionSpaceTests
     }
 
     [Fact]
+    public void Decisions_that_cannot_be_restored_do_not_count_towards_later_entries()
+    {
+        using var groups = GroupSet.OfTwo();
+        foreach (var group in groups.Groups) group.Version = 6;
+        groups[1].OpenSession(timeToLive: 1000, bytesMax: 20_000);
+        groups.Write("p", Put("p", Document));
+        var transaction = Txn.Of(Txn.Put("a", "1"), Txn.Get("p"));
+        groups.Commit(transaction, Key(1), 1).Response();
+        for (var retry = 0; retry < 20; retry++)
+            Assert.Equal(RefusalCode.ResultDiscarded, groups.Commit(transaction, Key(1), 1).ReadRefusal()?.Code);
+        Assert.Equal(CommandStatus.Ok, groups.Write("a", Increment("a", 1)).Status);
+    }
+
+    [Fact]
     public void A_split_gives_each_part_only_its_own_keys()
     {
         using var cluster = new HandOffHarness(version: 6);
