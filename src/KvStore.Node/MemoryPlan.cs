@@ -13,7 +13,7 @@ internal sealed record MemoryPlan
     /// <summary>
     /// The memory of an open stream of the HTTP API, with its connection, besides the watches that it has opened.
     /// </summary>
-    public const long BytesPerHttpStream = 32L << 10;
+    public const long BytesPerHttpStream = 64L << 10;
 
     private const long DefaultRecordBytes = 256L << 20, DefaultGroupBytes = 64L << 20;
     private const long RecordBytesMin = 16L << 20, IndexBytesMin = 16L << 20, GroupBytesMin = 8L << 20;
@@ -56,7 +56,7 @@ internal sealed record MemoryPlan
     public long GroupBytes => Math.Clamp(LimitBytes / 64, GroupBytesMin, DefaultGroupBytes);
 
     /// <summary>The budget for the open streams of the HTTP API.</summary>
-    public long HttpStreamBytes => LimitBytes / 4;
+    public long HttpStreamBytes => LimitBytes / 2;
 
     /// <summary>
     /// The maximum number of concurrent calls that may start while the node is <see cref="Memory.MemoryLevel.Full"/>.

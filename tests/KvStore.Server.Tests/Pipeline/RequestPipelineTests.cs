@@ -62,7 +62,7 @@ public sealed class RequestPipelineTests
     public async Task Http_streams_are_refused_beyond_their_share_of_memory()
     {
         var (memory, open) = (new MemoryPressure(new NodeId(1)), new TaskCompletionSource());
-        var plan = MemoryPlan.For(4 * 2 * MemoryPlan.BytesPerHttpStream);
+        var plan = MemoryPlan.For(2 * 2 * MemoryPlan.BytesPerHttpStream);
         var watch = new RequestPipeline(new StreamMemory(memory, plan))
             .ForRoute<string>(ApiMethod.Route(ApiKind.Http, "watch", isStream: true), _ => open.Task);
         var admitted = Task.WhenAll(watch("", Context), watch("", Context));
