@@ -27,7 +27,8 @@ def test_a_client_fails_over_to_the_nodes_that_it_has_discovered(is_listed: bool
             counted.append(node)
             if b"KvStore-Cluster-Id: aa" in request and clusters[node] != "aa":
                 status, body = 409, json.dumps(REFUSAL)
-        head = f"HTTP/1.1 {status} -\r\nContent-Type: application/problem+json\r\nConnection: close\r\n\r\n"
+        mark = "KvStore-Other-Cluster: 1\r\n" if status == 409 else ""
+        head = f"HTTP/1.1 {status} -\r\n{mark}Content-Type: application/problem+json\r\nConnection: close\r\n\r\n"
         writer.write((head + body).encode())
         writer.close()
 

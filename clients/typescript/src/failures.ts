@@ -14,13 +14,13 @@ export const closedAfterHandshake = "CLOSED_AFTER_HANDSHAKE";
 /** Returns the error that a reply without success reports. */
 export function replyError(reply: Reply, mayWrite: boolean): KvError {
   const { endpoint, status } = reply;
+  // This refusal says nothing about the call or its earlier attempts, and another address can still be right.
+  if (reply.header("kvstore-other-cluster")) {
+    const detail = `${endpoint.url} now leads to another cluster. If that is intended, create a new client.`;
+    return new KvError({ code: "UNAVAILABLE", reason: "OTHER_CLUSTER", detail });
+  }
   if (reply.header("content-type")?.startsWith("application/problem+json")) {
     const problem = JSON.parse(toText(reply.body)) as Partial<Problem>;
-    // This refusal says nothing about the call or its earlier attempts, and another address can still be right.
-    if (status === 409 && problem.detail?.startsWith("this node belongs to another cluster")) {
-      const detail = `${endpoint.url} now leads to another cluster. If that is intended, create a new client.`;
-      return new KvError({ code: "UNAVAILABLE", reason: "OTHER_CLUSTER", detail });
-    }
     // A proxy's own problem document has no code.
     if (problem.code) return new KvError(problem as Problem);
   }

@@ -25,7 +25,7 @@ export class FakeNode {
       if (node.isDown) return request.socket.destroy();
       if ((request.headers["kvstore-cluster-id"] ?? node.clusterId) !== node.clusterId) {
         const detail = "this node belongs to another cluster, not the one that the request names";
-        return response.writeHead(409, { "Content-Type": "application/problem+json" })
+        return response.writeHead(409, { "Content-Type": "application/problem+json", "KvStore-Other-Cluster": "1" })
           .end(JSON.stringify({ status: 409, code: "FAILED_PRECONDITION", detail }));
       }
       const nodes = node.listed.map(({ address }) => ({ address }));

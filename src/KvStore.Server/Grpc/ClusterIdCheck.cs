@@ -13,11 +13,11 @@ internal sealed class ClusterIdCheck(string clusterId) : PipelineStage(StageScop
     public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next) => call =>
     {
-        Check(call.Context);
+        Check(method, call.Context);
         return next(call);
     };
 
-    private void Check(ServerCallContext context)
+    private void Check(ApiMethod method, ServerCallContext context)
     {
         var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
         if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return;
@@ -30,6 +30,7 @@ internal sealed class ClusterIdCheck(string clusterId) : PipelineStage(StageScop
             "this node belongs to another cluster, not the one that the request names; nothing was done. Check the "
             + "endpoints and the nodes' ClientAddress"));
         refusal.Trailers.Add(CallHeaders.OtherCluster, "1");
+        if (method.IsRoute) context.GetHttpContext().Response.Headers[CallHeaders.OtherCluster] = "1";
         throw refusal;
     }
 }

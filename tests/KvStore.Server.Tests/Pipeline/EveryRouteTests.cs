@@ -50,8 +50,8 @@ public sealed partial class EveryRouteTests(PipelineNode node) : IClassFixture<P
         foreach (var route in HttpRoutes.Served)
         {
             var url = $"{node.Home.Endpoint}/v1/{Parameter().Replace(route.Template, "1")}";
-            var (status, text) = await SendAsync(route.Method, url);
-            Assert.Equal((route.Name, 409), (route.Name, status));
+            var (status, isMarked, text) = await SendAsync(route.Method, url);
+            Assert.Equal((route.Name, 409, true), (route.Name, status, isMarked));
             if (route.Method != "HEAD") AssertRefused(route.Name, text);
         }
     }
@@ -76,12 +76,13 @@ public sealed partial class EveryRouteTests(PipelineNode node) : IClassFixture<P
     [GeneratedRegex(@"\{\w+\}")]
     private static partial Regex Parameter();
 
-    private async Task<(int Status, string Text)> SendAsync(string method, string url)
+    private async Task<(int Status, bool IsMarked, string Text)> SendAsync(string method, string url)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), url);
         request.Headers.Add(CallHeaders.ClusterId, OtherCluster);
         if (method == "POST") request.Content = new StringContent("{}", Encoding.UTF8, "application/json");
         using var response = await node.Http.SendAsync(request);
-        return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
+        return ((int)response.StatusCode, response.Headers.Contains(CallHeaders.OtherCluster),
+            await response.Content.ReadAsStringAsync());
     }
 }

@@ -28,16 +28,16 @@ def network_error(endpoint: Endpoint, cause: OSError, *, outcome_unknown: bool =
 
 
 def response_error(response: Response, *, may_write: bool) -> KvError:
+    if b"kvstore-other-cluster" in response.headers:
+        # This says nothing about the call or its earlier attempts, and another address can still be right.
+        detail = f"{response.endpoint.url} leads to another cluster. If that is intended, create a new client."
+        error = KvError("UNAVAILABLE", detail)
+        error.reason = "OTHER_CLUSTER"
+        return error
     if response.headers.get(b"content-type", b"").startswith(b"application/problem+json"):
         # A proxy's own problem document has other members, and is treated like its other responses.
         with suppress(ValueError, KeyError, TypeError):
-            error = KvError.from_problem(json.loads(response.content))
-            if error.status == 409 and error.detail.startswith("this node belongs to another cluster"):
-                # This says nothing about the call or its earlier attempts, and another address can still be right.
-                detail = f"{response.endpoint.url} leads to another cluster. If that is intended, create a new client."
-                error = KvError("UNAVAILABLE", detail)
-                error.reason = "OTHER_CLUSTER"
-            return error
+            return KvError.from_problem(json.loads(response.content))
     status = response.status
     hint = " The port may require https://." if status == 421 else ""
     return KvError(
