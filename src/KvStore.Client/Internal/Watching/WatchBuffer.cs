@@ -73,7 +73,7 @@ internal sealed class WatchBuffer(int bytesMax)
                     return item;
                 }
                 if (_failure is not null) throw _failure;
-                if (_items.Capacity > IdleCapacityMax) _items.TrimExcess();
+                if (_items.EnsureCapacity(0) > IdleCapacityMax) _items.TrimExcess();
                 _waitingForItem = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 arrival = _waitingForItem.Task;
             }
