@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Grpc.AspNetCore.Server;
@@ -12,12 +13,17 @@ namespace KvStore.Server.Memory;
 /// <summary>
 /// The request body as the gRPC server reads it. When the header of a large message arrives, the caller is
 /// authenticated and memory is reserved before the message is received. The reservation grows by the objects of
-/// the message before it is parsed. The gRPC server consumes only whole messages, so every read begins with a header.
+/// the message before it is parsed. A short message that inflates or parses to a large one is admitted in the same
+/// way once it has been received. The gRPC server consumes only whole messages, so every read begins with a header.
 /// </summary>
 internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authenticator, int messageBytesMax)
     : PipeReader, IRequestBodyPipeFeature
 {
     private const int HeaderBytes = 5;
+    private const int SmallBytesMax = EarlyAuthenticator.OpenRequestBytesMax;
+
+    /// <summary>An uncompressed message up to this length cannot have enough objects to be counted.</summary>
+    private const int UnexaminedBytesMax = ParsingMemory.StepBytes / ParsedSize.BytesPerWireByteMax;
 
     private readonly PipeReader _body = http.Request.BodyReader;
     private Reservation? _memory;
@@ -37,14 +43,14 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
         var read = await _body.ReadAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (_receiving == 0 && LengthOf(read.Buffer) is > EarlyAuthenticator.OpenRequestBytesMax and var length)
-                await AdmitAsync(length).ConfigureAwait(false);
-            if (_receiving > 0 && read.Buffer.Length - HeaderBytes >= _receiving)
+            var (length, isCompressed) = HeaderOf(read.Buffer);
+            // A request to the JSON gateway can also claim the gRPC content type. The gateway admits requests itself.
+            if ((length > UnexaminedBytesMax || isCompressed)
+                && http.Features.Get<IServerCallContextFeature>()?.ServerCallContext is { } call)
             {
-                _memory!.Keep(_receiving);
-                new ParsingMemory(_memory)
-                    .Add(ParsedSize.Of(Method?.FullName ?? "", read.Buffer.Slice(HeaderBytes, _receiving)));
-                _receiving = 0;
+                if (_receiving == 0 && length > SmallBytesMax) await AdmitAsync(call, length).ConfigureAwait(false);
+                if (read.Buffer.Length - HeaderBytes >= length)
+                    await CountAsync(call, read.Buffer.Slice(HeaderBytes, length), isCompressed).ConfigureAwait(false);
             }
         }
         catch
@@ -72,20 +78,68 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
     public override void Complete(Exception? exception = null) => _body.Complete(exception);
 
     /// <summary>
-    /// Returns the message length from the gRPC header, or 0 if the header is incomplete or the gRPC server will refuse
-    /// the message as too large.
+    /// Reads the gRPC header. Returns the default if the header is incomplete or the gRPC server will refuse the
+    /// message as too large.
     /// </summary>
-    private int LengthOf(in ReadOnlySequence<byte> buffer)
+    private (int Length, bool IsCompressed) HeaderOf(in ReadOnlySequence<byte> buffer)
     {
         var header = new SequenceReader<byte>(buffer);
-        return header.TryRead(out _) && header.TryReadBigEndian(out int length) && length <= messageBytesMax
-            ? length : 0;
+        return header.TryRead(out var flag) && header.TryReadBigEndian(out int length)
+            && (uint)length <= messageBytesMax ? (length, flag == 1) : default;
     }
 
-    private async Task AdmitAsync(int length)
+    /// <summary>Reserves the memory that a received message will take when it is inflated and parsed.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask CountAsync(ServerCallContext call, ReadOnlySequence<byte> message, bool isCompressed)
     {
-        // A request to the JSON gateway can also claim the gRPC content type. The gateway admits its requests itself.
-        if (http.Features.Get<IServerCallContextFeature>()?.ServerCallContext is not { } call) return;
+        var size = isCompressed
+            ? await MeasureCompressedAsync(call, message).ConfigureAwait(false) : Measure(call, message);
+        if (_receiving == 0)
+        {
+            if (size is { Length: <= SmallBytesMax, Objects: <= ParsingMemory.StepBytes }) return;
+            await AdmitAsync(call, size.Length).ConfigureAwait(false);
+        }
+        _memory!.Keep(_receiving);
+        new ParsingMemory(_memory).Add(size.Objects + (long)Math.Max(0, size.Length - _receiving) * _memory.Copies);
+        _receiving = 0;
+    }
+
+    /// <summary>Inflates only a small message for an anonymous caller, who may be signing in.</summary>
+    private async ValueTask<(int Length, long Objects)> MeasureCompressedAsync(ServerCallContext call,
+        ReadOnlySequence<byte> message)
+    {
+        if (_receiving == 0)
+        {
+            if (MeasureInflated(call, message, SmallBytesMax) is { } small) return small;
+            await authenticator.RequireUserAsync(call).ConfigureAwait(false);
+        }
+        return MeasureInflated(call, message, messageBytesMax) ?? throw new RpcException(new Status(
+            StatusCode.ResourceExhausted, $"the decompressed request exceeds the limit of {messageBytesMax} bytes"));
+    }
+
+    /// <summary>Returns null if the inflated message is longer than the limit.</summary>
+    private (int Length, long Objects)? MeasureInflated(ServerCallContext call, ReadOnlySequence<byte> message,
+        int bytesMax)
+    {
+        using var compressed = Create(message).AsStream();
+        using Stream? inflated = http.Request.Headers.GrpcEncoding.FirstOrDefault()?.ToLowerInvariant() switch
+        {
+            "gzip" => new GZipStream(compressed, CompressionMode.Decompress),
+            "deflate" => new ZLibStream(compressed, CompressionMode.Decompress),
+            _ => null,
+        };
+        // The gRPC server refuses every other encoding.
+        if (inflated is null) return (0, 0);
+        using var buffer = MemoryPool<byte>.Shared.Rent(bytesMax);
+        var length = inflated.ReadAtLeast(buffer.Memory.Span[..bytesMax], bytesMax, throwOnEndOfStream: false);
+        return inflated.ReadByte() < 0 ? Measure(call, new(buffer.Memory[..length])) : null;
+    }
+
+    private static (int Length, long Objects) Measure(ServerCallContext call, ReadOnlySequence<byte> message) =>
+        ((int)message.Length, ParsedSize.Of(call.Method, message));
+
+    private async Task AdmitAsync(ServerCallContext call, int length)
+    {
         await authenticator.RequireUserAsync(call).ConfigureAwait(false);
         _memory ??= CallMemory.Of(http).NewRequest();
         await _memory.HoldAsync(length, call.CancellationToken).ConfigureAwait(false);

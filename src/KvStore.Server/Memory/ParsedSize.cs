@@ -12,6 +12,9 @@ namespace KvStore.Server.Memory;
 /// </summary>
 internal static class ParsedSize
 {
+    /// <summary>The worst case is an unknown field of one byte.</summary>
+    public const int BytesPerWireByteMax = UnknownFieldBytes;
+
     /// <summary>The sizes include an object's header and its slot in a list that grows by doubling.</summary>
     private const int MessageBytes = 48, FieldBytes = 8, StringBytes = 72, ItemBytes = 16, UnknownFieldBytes = 256;
 
@@ -58,14 +61,22 @@ internal static class ParsedSize
                 ({ FieldType: FieldType.Bytes or FieldType.String }, WireFormat.WireType.LengthDelimited) =>
                     StringBytes,
                 ({ IsRepeated: true }, WireFormat.WireType.LengthDelimited) => (next - wire.Consumed) * ItemBytes,
-                (not null, WireFormat.WireType.Varint or WireFormat.WireType.Fixed32 or WireFormat.WireType.Fixed64) =>
-                    ItemBytes,
+                (not null, _) when wireType == WireTypeOf(known.FieldType) => ItemBytes,
+                // The parser also stores a known field as an unknown one if it has the wrong wire type.
                 _ => UnknownFieldBytes,
             };
             wire.Advance(Math.Max(0, next - wire.Consumed));
         }
         return bytes;
     }
+
+    private static WireFormat.WireType WireTypeOf(FieldType type) => type switch
+    {
+        FieldType.Message or FieldType.Bytes or FieldType.String => WireFormat.WireType.LengthDelimited,
+        FieldType.Fixed32 or FieldType.SFixed32 or FieldType.Float => WireFormat.WireType.Fixed32,
+        FieldType.Fixed64 or FieldType.SFixed64 or FieldType.Double => WireFormat.WireType.Fixed64,
+        _ => WireFormat.WireType.Varint,
+    };
 
     private static ulong ReadVarint(ref SequenceReader<byte> wire)
     {

@@ -13,7 +13,7 @@ internal sealed class ParsingMemory(Reservation request)
     public const int ObjectBytes = 128;
 
     /// <summary>The reservation grows in steps of this size, so that a small request skips the budget's lock.</summary>
-    private const int StepBytes = 256 << 10;
+    public const int StepBytes = 256 << 10;
 
     private readonly long _bodyBytes = request.Bytes;
     private long _parsedBytes, _reservedBytes = StepBytes;

@@ -12,6 +12,7 @@ public sealed class ParsedSizeTests
     [Theory]
     [InlineData("1200")] // An empty condition.
     [InlineData("1A050A030A0161")] // A get.
+    [InlineData("12020800")] // A condition whose key has the wrong wire type.
     [InlineData("1A022200")] // An empty transaction.
     [InlineData("7B7B7B7C7C7C")] // Nested groups with an unknown number.
     public void The_estimate_is_close_to_the_memory_of_the_parsed_request(string item)

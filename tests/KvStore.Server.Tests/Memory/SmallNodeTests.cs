@@ -98,6 +98,14 @@ public sealed class SmallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_objects_of_a_compressed_request_are_counted()
+    {
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => GrpcRequestBodyTests.SendAsync(
+            _channel.CreateCallInvoker(), "gzip", GrpcRequestBodyTests.EmptyConditions(500_000)));
+        Assert.Contains("too many parts", refusal.Status.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_writing_transaction_may_return_a_sixteenth_of_the_memory_limit()
     {
         for (var i = 0; i < 16; i++) await Etcd.PutAsync($"large/{i}", new string('x', 1 << 20));
