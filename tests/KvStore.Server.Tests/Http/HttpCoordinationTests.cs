@@ -116,6 +116,19 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
     }
 
     [Fact]
+    public async Task At_a_quota_a_released_job_is_unlocked()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("full");
+        (await one.PostAsync("queues/released/jobs", "job")).Expect(200);
+        await cluster.Sdk.Keyspaces.SetQuotaAsync("full", 1);
+        var job = (await one.PostAsync("queues/released/take", Take)).Expect(200);
+
+        (await two.PostAsync("queues/released/release", $$"""{"receipt":"{{job["receipt"]}}"}""")).Expect(204);
+
+        Assert.Equal(job["id"], (await one.PostAsync("queues/released/take", Take)).Expect(200)["id"]);
+    }
+
+    [Fact]
     public async Task The_rate_limiter_shares_its_window_with_the_SDK()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("limits");

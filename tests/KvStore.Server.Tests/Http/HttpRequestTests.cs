@@ -49,7 +49,6 @@ public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode
     [InlineData("POST", "queues/q/complete", """{"receipt":"AAAA"}""", 400, "receipt")]
     [InlineData("POST", "transactions", """{"if":[],"if":[]}""", 400, "twice")]
     [InlineData("POST", "transactions", "{} {}", 400, "JSON")]
-    [InlineData("DELETE", "keys/a", """{"if":[]}""", 400, "no members")]
     [InlineData("GET", "queues/q/dead-letters?cursor=YQ", null, 400, "cursor")]
     [InlineData("POST", "queues/a%2Fb/jobs", "1", 400, "queue name")]
     public async Task A_bad_request_names_its_fault(string method, string path, string? body, int status,

@@ -32,6 +32,15 @@ public sealed class HttpSdkRouteTests(HttpCluster cluster) : IClassFixture<HttpC
     }
 
     [Fact]
+    public async Task The_body_of_a_delete_is_ignored_also_by_its_idempotency_key()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("bodies");
+        await one.PutAsync("a", "1");
+        foreach (var body in (string?[])["not JSON", "{}", null])
+            Assert.Equal("1", (await two.SendAsync("DELETE", "keys/a", body, "Idempotency-Key: b"))["deleted"]);
+    }
+
+    [Fact]
     public async Task Only_the_TTL_of_a_key_changes()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("ttls");

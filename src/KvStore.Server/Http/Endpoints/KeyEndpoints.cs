@@ -71,9 +71,7 @@ internal static class KeyEndpoints
 
     public static async Task DeleteAsync(HttpCall call)
     {
-        // The body is read so that a condition in it is refused instead of ignored.
-        var delete = await call.ReadJsonAsync(_ => new TransactionDelete { Key = KeyOf(call) }).ConfigureAwait(false);
-        var response = await CommitAsync(call, new() { Delete = delete }).ConfigureAwait(false);
+        var response = await CommitAsync(call, new() { Delete = new() { Key = KeyOf(call) } }).ConfigureAwait(false);
         await call.SendJsonAsync(json => json.WriteNumber("deleted", response.Results[0].Delete.Deleted))
             .ConfigureAwait(false);
     }

@@ -130,9 +130,17 @@ internal static class QueueEndpoints
         var job = await call.ReadJsonAsync(JobReceipt.Read).ConfigureAwait(false);
         var key = KeysOf(call.Target.Name).OverdueJob(job.Id, job.Attempt - 1, job.Key.ToStringUtf8());
         var stored = await ReadJobAsync(call, job).ConfigureAwait(false);
-        // The first version shows that the cluster had no space to count the attempt, so only the lock is left to undo.
-        await (stored.Version == 1 ? LeaseEndpoints.RevokeAsync(call, job.Lease)
-            : ReplaceJobAsync(call, job, KvOperation.Put(key, stored.Value.Memory))).ConfigureAwait(false);
+        try
+        {
+            // The first version shows that the cluster had no space to count the attempt, so only the lock is left.
+            await (stored.Version == 1 ? LeaseEndpoints.RevokeAsync(call, job.Lease)
+                : ReplaceJobAsync(call, job, KvOperation.Put(key, stored.Value.Memory))).ConfigureAwait(false);
+        }
+        catch (Exception e) when (Errors.Of(e) is { Code: NodeErrorCode.QuotaExceeded })
+        {
+            // The new key is longer than that of a ready job. The attempt stays counted, but the job must be unlocked.
+            await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
+        }
         call.SendNoContent();
     }
 
