@@ -134,7 +134,8 @@ internal sealed class Dispatcher
     public Dispatcher ForRequest(CallInvoker node, KvClientOptions options, WriteIdSource writeIds)
     {
         var view = new Dispatcher(new ConnectionTable(create: null), Topology, options, _backoff, Log, this, writeIds);
-        view.Connections.Only = new NodeConnection(Topology.Endpoints[0], node, channel: null,
+        // The address is never dialled. It appears only in error messages.
+        view.Connections.Only = new NodeConnection("this node", node, channel: null,
             new Reachability(isEndpoint: true, _time), _backoff, KvTransport.Unary, view);
         return view;
     }

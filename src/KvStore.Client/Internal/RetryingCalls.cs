@@ -67,7 +67,7 @@ internal sealed class RetryingCalls(KvClient client)
                 or ObjectDisposedException or OperationCanceledException)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                failure = FailureReader.Read(e, address).After(failure);
+                failure = FailureReader.Read(e, _dispatcher.Connections.Only?.Address ?? address).After(failure);
                 telemetry?.Failed(failure);
             }
             if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);

@@ -7,6 +7,7 @@ using KvStore.Server.Diagnostics.Top;
 using KvStore.Server.Health;
 using KvStore.Server.Hosting;
 using KvStore.Server.Metrics;
+using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
@@ -72,6 +73,8 @@ internal sealed class ApiStage : IAsyncDisposable
     }
 
     public IServiceProvider WebServices => _web.Services;
+
+    public NestedCalls NestedCalls => _api.Nested;
 
     public Task StartAsync(CancellationToken cancellationToken) => _ports.ServeClientsAsync(_web, cancellationToken);
 

@@ -164,6 +164,7 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
         await old.DisposeAsync();
         Assert.Contains("a load requires version 4", refusal.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(KvStore.Node.NodeErrorReason.ClusterVersionTooLow, Requests.Errors.Of(refusal)!.Reason);
+        Assert.Equal(4U, Requests.Errors.Of(refusal)!.RequiredClusterVersion);
     }
 
     private static LoadRequest LoadOf(params string[] keys) =>

@@ -1,0 +1,52 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Server.Tests.Http;
+
+/// <summary>Failures of the calls that a route makes. Each test replaces a method of its own node.</summary>
+public sealed class HttpNestedFailureTests : IAsyncLifetime
+{
+    private static readonly HttpClient Plain = new(new SocketsHttpHandler { UseProxy = false });
+
+    private readonly SingleNode _node = new();
+
+    private ApiClient Api => new(Plain, _node.Endpoint);
+
+    public Task InitializeAsync() => _node.InitializeAsync();
+
+    public Task DisposeAsync() => _node.DisposeAsync();
+
+    [Fact]
+    public async Task Taking_a_job_survives_a_failover_that_loses_the_result_of_its_start()
+    {
+        (await Api.PostAsync("queues/q/jobs", "job")).Expect(200);
+        var (calls, method, losses) = (_node.Server.NestedCalls!, KvMethod("Transaction"), 0);
+        var commit = calls.Find<UnaryServerMethod<TransactionRequest, TransactionResponse>>(method);
+        calls.Add<UnaryServerMethod<TransactionRequest, TransactionResponse>>(method, async (request, call) =>
+        {
+            var response = await commit(request, call);
+            return request.Success is [{ Transaction: not null }] && Interlocked.Exchange(ref losses, 1) == 0
+                ? throw Errors.ToRpc(new(NodeErrorCode.Unavailable, "the leader changed") { OutcomeUnknown = true })
+                : response;
+        });
+
+        var job = (await Api.PostAsync("queues/q/take", """{"ttlMs":600000}""")).Expect(200);
+
+        Assert.Equal((1, "1"), (losses, job["attempt"]));
+    }
+
+    [Fact]
+    public async Task An_error_names_no_internal_address()
+    {
+        _node.Server.NestedCalls!.Add<UnaryServerMethod<ScanRequest, ScanResponse>>(
+            KvMethod("Scan"), (_, _) => throw new RpcException(new(StatusCode.Unimplemented, "broken")));
+
+        Assert.Equal("scan: this node: Unimplemented: broken", (await Api.GetAsync("queues/q"))["detail"]);
+    }
+
+    private static Method<string, string> KvMethod(string name) =>
+        new(MethodType.Unary, "kvstore.v1.Kv", name, Marshallers.StringMarshaller, Marshallers.StringMarshaller);
+}
