@@ -239,16 +239,14 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
         for (var mayMove = !_followsFailure; ; mayMove = true)
         {
             if (mayMove && !attempt.Outcome.IsCompleted) _ = MoveToBetterReplicaAsync(attempt);
-            var limit = attempt.BookmarkMilliseconds == 0
-                ? EstablishTimeout
-                : TimeSpan.FromMilliseconds(SilenceMillisecondsMin + SilentIntervalsMax * attempt.BookmarkMilliseconds);
+            var limit = SilenceMax(attempt);
             try
             {
                 return await attempt.Outcome.WaitAsync(limit, session.Time, cancellationToken).ConfigureAwait(false);
             }
-            catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < limit)
+            catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < SilenceMax(attempt))
             {
-                // An update arrived during the wait, so the node is still responsive.
+                // An update arrived during the wait. If it established the watch, it has also changed the limit.
                 continue;
             }
             catch (TimeoutException)
@@ -261,6 +259,10 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             }
         }
     }
+
+    private static TimeSpan SilenceMax(WatchAttempt attempt) => attempt.BookmarkMilliseconds == 0
+        ? EstablishTimeout
+        : TimeSpan.FromMilliseconds(SilenceMillisecondsMin + SilentIntervalsMax * attempt.BookmarkMilliseconds);
 
     /// <summary>
     /// Moves the watch to a healthier or nearer replica. The current replica keeps serving the watch until the new
