@@ -7,6 +7,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
 using KvStore.Server.Pipeline;
+using KvStore.Server.Routes;
 using KvStore.Shared.Versions;
 using Microsoft.AspNetCore.Http;
 using sdk::KvStore.Client;
@@ -29,6 +30,8 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
     public HttpContext Http => http;
 
     public RequestTarget Target => target;
+
+    public RangeResolver Ranges => backend.Ranges;
 
     /// <summary>Cancelled when the client disconnects, its token becomes invalid, or the server stops.</summary>
     public CancellationToken Ended => (_ended ??=
@@ -93,7 +96,7 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
         return http.Response.Body.WriteAsync(body).AsTask();
     }
 
-    public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(backend.Ranges.Map.ClusterVersion);
+    public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(Ranges.Map.ClusterVersion);
 
     public void SendNoContent() => http.Response.StatusCode = StatusCodes.Status204NoContent;
 

@@ -100,6 +100,28 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
         }
     }
 
+    [Theory]
+    [InlineData("false", "a b c d")]
+    [InlineData("true", "d c b a")]
+    public async Task A_list_of_large_values_in_one_range_is_whole_and_its_token_covers_the_page(string reverse,
+        string expected)
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync($"large-{reverse}");
+        var keys = expected.Split(' ');
+        foreach (var key in keys) await one.PutAsync(key, new string('v', 400_000));
+
+        var first = await one.GetAsync($"keys?reverse={reverse}");
+        var second = await two.GetAsync($"keys?reverse={reverse}&cursor={first["cursor"]}");
+        Assert.Equal(keys[..3], first.Json["items"]!.AsArray().Select(item => (string)item!["key"]!));
+        Assert.Equal(keys[3..], second.Json["items"]!.AsArray().Select(item => (string)item!["key"]!));
+        Assert.Null(second["cursor"]);
+
+        var check = $$"""{"if":[{"unchanged":"{{first["readToken"]}}"}]}""";
+        Assert.Equal("true", (await two.PostAsync("transactions", check))["succeeded"]);
+        await one.PutAsync(keys[2], "changed");
+        Assert.Equal("false", (await two.PostAsync("transactions", check))["succeeded"]);
+    }
+
     [Fact]
     public async Task A_transaction_spans_groups_and_detects_a_phantom()
     {

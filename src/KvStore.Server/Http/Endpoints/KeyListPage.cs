@@ -1,4 +1,6 @@
 extern alias sdk;
+using Google.Protobuf;
+using KvStore.Protocol.V1;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal;
 using sdk::KvStore.Client.Internal.Watching;
@@ -38,12 +40,45 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
 
     private int Count => Entries.Count + Prefixes.Count;
 
-    public async Task ReadAsync(KvKeyspace keyspace, CancellationToken cancellationToken)
+    public async Task ReadAsync(HttpCall call)
     {
-        var pager = keyspace.Pager(options with { PageSize = Delimiter.Length > 0 ? DelimitedScanKeys : 0 });
-        var isFull = false;
+        var (isFull, revision) = (false, 0UL);
+        if (await TryScanOneRangeAsync(call).ConfigureAwait(false) is { } first)
+        {
+            // If the node has cut its response short, the page continues in the same snapshot.
+            (isFull, revision) = (AddAll(first), first.Answer.Header.Revision);
+            if (!isFull && first.Answer.Next.IsEmpty) Rest = null;
+        }
+        ScanPager? pager = null;
         while (!isFull && Rest is { } rest)
-            isFull = await ScanAsync(pager, rest, cancellationToken).ConfigureAwait(false);
+        {
+            pager ??= call.CreateClient().Keyspace(call.Target.Keyspace)
+                .Pager(options with { PageSize = Delimiter.Length > 0 ? DelimitedScanKeys : 0 }, revision);
+            isFull = await ScanAsync(pager, rest, call.Ended).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Scans an interval within one range with a single call, which costs far less than a view of the SDK. Returns null
+    /// if the list needs the SDK's logic, also because the range has just been replaced.
+    /// </summary>
+    private async ValueTask<ScanPage?> TryScanOneRangeAsync(HttpCall call)
+    {
+        if (Delimiter.Length > 0 || Rest is not { } keys) return null;
+        var request = new ScanRequest
+        {
+            Keyspace = call.Target.Keyspace, Limit = (uint)limit + 1,
+            Start = UnsafeByteOperations.UnsafeWrap(keys.Start.Memory),
+            End = UnsafeByteOperations.UnsafeWrap(keys.End.Memory),
+            KeysOnly = options.Content == KvScanContent.KeysOnly, Descending = options.Order == KvScanOrder.Descending,
+            Consistency = (Consistency)options.Consistency, MaxStalenessMs = call.Target.ReadMaxStaleness(),
+        };
+        var range = call.Ranges.Resolve(request.Keyspace, keys.Start.Span, route: null);
+        if (!range.Keys.Covers(new(keys.Start.Memory, keys.End.Memory))) return null;
+        var answer = await call.CallAsync<ScanRequest, ScanResponse>(request).ConfigureAwait(false);
+        if ((answer.Header.RangeId, answer.Header.Epoch) != (range.Id.Value, range.Epoch)) return null;
+        return new ScanPage(answer,
+            answer.Next.IsEmpty ? keys : ScanPager.Through(keys, answer.Kvs[^1].Key.Memory, options.Order));
     }
 
     /// <summary>Scans until the page is full, the keys run out, or a common prefix allows to skip keys.</summary>
@@ -54,18 +89,25 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
         await foreach (var page in pager.ReadPagesAsync(keys, limit - Count + 1, cancellationToken)
             .ConfigureAwait(false))
         {
-            _positions.Add(new(page.Covered, page.Answer.Header.RangeId, page.Answer.Header.Revision));
-            foreach (var entry in page.Answer.Kvs.Select(KvEntry.From))
-            {
-                if (Rest is not { } rest || !KeyIntervals.Contains(rest, entry.Key)) continue;
-                if (Count == limit || _bytes >= BytesMax) return true;
-                var done = Add(entry);
-                Rest = options.Order == KvScanOrder.Ascending
-                    ? KeyIntervals.Behind(rest, done.End) : KeyIntervals.Before(rest, done.Start);
-            }
+            if (AddAll(page)) return true;
             if (Prefixes.Count > prefixesBefore) return false;
         }
         Rest = null;
+        return false;
+    }
+
+    /// <returns>Whether this page is full and another key follows.</returns>
+    private bool AddAll(ScanPage scanned)
+    {
+        _positions.Add(new(scanned.Covered, scanned.Answer.Header.RangeId, scanned.Answer.Header.Revision));
+        foreach (var entry in scanned.Answer.Kvs.Select(KvEntry.From))
+        {
+            if (Rest is not { } rest || !KeyIntervals.Contains(rest, entry.Key)) continue;
+            if (Count == limit || _bytes >= BytesMax) return true;
+            var done = Add(entry);
+            Rest = options.Order == KvScanOrder.Ascending
+                ? KeyIntervals.Behind(rest, done.End) : KeyIntervals.Before(rest, done.Start);
+        }
         return false;
     }
 

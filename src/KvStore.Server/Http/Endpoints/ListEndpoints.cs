@@ -29,7 +29,7 @@ internal static class ListEndpoints
         {
             Delimiter = target.Key("delimiter") ?? [], PrefixLength = target.Key("prefix")?.Length ?? 0,
         };
-        await page.ReadAsync(call.CreateClient().Keyspace(target.Keyspace), call.Ended).ConfigureAwait(false);
+        await page.ReadAsync(call).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteObjects("items", page.Entries, entry => json.WriteEntry(entry, options.Content));
