@@ -11,9 +11,10 @@ internal sealed record MemoryPlan
     public const int LimitMebibytesMin = 256;
 
     /// <summary>
-    /// The memory of an open stream of the HTTP API, with its connection, besides the watches that it has opened.
+    /// The memory of an open stream of the HTTP API, besides its connection and the watches that it has opened. About
+    /// two thirds are live objects, and the rest is the garbage collector's overhead.
     /// </summary>
-    public const long BytesPerHttpStream = 64L << 10;
+    public const long BytesPerHttpStream = 36L << 10;
 
     private const long DefaultRecordBytes = 256L << 20, DefaultGroupBytes = 64L << 20;
     private const long RecordBytesMin = 16L << 20, IndexBytesMin = 16L << 20, GroupBytesMin = 8L << 20;

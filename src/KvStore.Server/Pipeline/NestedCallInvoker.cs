@@ -42,7 +42,8 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, HttpContext origin
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         var handler = handlers.Find<DuplexStreamingServerMethod<TRequest, TResponse>>(method);
-        var requests = new Pipe<TRequest>(Channel.CreateUnbounded<TRequest>(), CancellationToken.None);
+        // An unbounded channel would allocate a segment of its queue in advance, for every idle stream.
+        var requests = new Pipe<TRequest>(Channel.CreateBounded<TRequest>(int.MaxValue), CancellationToken.None);
         var (responses, stop) = Stream<TResponse>(method, options, (writer, call) => handler(requests, writer, call));
         return new(requests, responses, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess,
             () => Metadata.Empty, stop);

@@ -16,8 +16,8 @@ internal sealed class NodeWatchStream
     private readonly NodeConnection _connection;
     private readonly Dispatcher _dispatcher;
     private readonly AsyncDuplexStreamingCall<WatchRequest, WatchResponse> _call;
-    private readonly Channel<WatchRequest> _requests =
-        Channel.CreateUnbounded<WatchRequest>(new UnboundedChannelOptions { SingleReader = true });
+    // An unbounded channel would allocate a segment of its queue in advance, and each HTTP watch has its own stream.
+    private readonly Channel<WatchRequest> _requests = Channel.CreateBounded<WatchRequest>(int.MaxValue);
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, IWatchListener> _listeners = [];
     private ulong _lastId;
