@@ -107,10 +107,18 @@ public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode
         await using var nodes = await SomeNodes.StartAsync(1, 1, options => options with { SessionMebibytesMax = 1 });
         await using (var sdk = await SingleNode.ConnectAsync(nodes.Endpoints)) await sdk.Cluster.UpgradeAsync();
         var api = new ApiClient(Plain, nodes.Endpoints[0]);
-        await api.PutAsync("a/large", new string('x', 600_000), "Idempotency-Key: 1", "Idempotency-Sequence: 1");
-        const string body = """{"then":[{"get":{"key":"a/large"}},{"delete":{"key":"a/none"}}]}""";
-        (await api.PostAsync("transactions", body, "Idempotency-Key: 2", "Idempotency-Sequence: 1")).Expect(200);
-        (await api.PostAsync("transactions", body, "Idempotency-Key: 3", "Idempotency-Sequence: 1")).Expect(429);
+        // Results of this size are too small to be reduced to digests, and 512 of them exceed half of the setting.
+        await api.PutAsync("a/value", new string('x', 800), "Idempotency-Key: 0", "Idempotency-Sequence: 1");
+        const string body = """{"then":[{"get":{"key":"a/value"}},{"delete":{"key":"a/none"}}]}""";
+        var responses = await Task.WhenAll(Enumerable.Range(1, 8).Select(async caller =>
+        {
+            List<int> statuses = [];
+            for (var i = 0; i < 64; i++)
+                statuses.Add((await api.PostAsync(
+                    "transactions", body, $"Idempotency-Key: {caller}-{i}", "Idempotency-Sequence: 1")).Status);
+            return statuses;
+        }));
+        Assert.Equal([200, 429], responses.SelectMany(statuses => statuses).Distinct().Order());
     }
 
     [Fact]
