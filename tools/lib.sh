@@ -154,12 +154,16 @@ build_release() {
   check_out_release "$1"
   release_server=$release_root/src/KvStore.Server/bin/$configuration/net10.0/KvStore.Server
   release_kvctl=$release_root/src/KvStore.Cli/bin/$configuration/net10.0/kvctl
-  [ ! -f "$release_root/built" ] || return 0
-  echo "Building release $1 …" >&2
-  cp "$root/tools/Programs.proj" "$release_root/tools/"
-  # A vulnerability that was published after a release must not fail its build.
-  (root=$release_root; export NuGetAudit=false; build tools/Programs.proj) || exit 1
-  touch "$release_root/built"
+  # Two test scripts can need the release at once. The compiler server must not inherit the lock.
+  (
+    flock 9
+    [ ! -f "$release_root/built" ] || exit 0
+    echo "Building release $1 …" >&2
+    cp "$root/tools/Programs.proj" "$release_root/tools/"
+    # A vulnerability that was published after a release must not fail its build.
+    root=$release_root NuGetAudit=false build tools/Programs.proj 9>&-
+    touch "$release_root/built"
+  ) 9>"$release_root.lock" || exit 1
 }
 
 jepsen_dll=$root/jepsen/KvStore.Jepsen/bin/$configuration/net10.0/KvStore.Jepsen.dll

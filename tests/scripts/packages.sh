@@ -172,7 +172,7 @@ with_node "a newer client" service/out/app
 # The HTTP API of the released server 0.5.0 runs on the application's SDK, so all of its routes are checked with this one.
 if has_commit 0.5.0; then
   build_release 0.5.0
-  quietly dotnet pack "$release_root/src/KvStore.Server" -c Release -p:BuildProjectReferences=false -p:PackageVersion=$released -p:NuGetAudit=false -p:RunAnalyzers=false -o feed
+  quietly dotnet pack "$release_root/src/KvStore.Server" -c Release --no-build -p:BuildProjectReferences=false -p:PackageVersion=$released -o feed
   project released "$(package KvStore.Client $version)" "$(package KvStore.Server $released)"
   echo 'return (int)typeof(KvStore.Server.KvStoreServer).Assembly.EntryPoint!.Invoke(null, [args])!;' >released/Program.cs
   quietly dotnet build released -c Release -o released/out
