@@ -79,7 +79,12 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         };
         await server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-        using var channel = GrpcChannel.ForAddress(stopping.Endpoint);
+        // If the last stream ends just after Kestrel has begun to stop, Kestrel notices that only with the next frame.
+        using var pinging = new SocketsHttpHandler
+        {
+            KeepAlivePingDelay = TimeSpan.FromSeconds(1), KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,
+        };
+        using var channel = GrpcChannel.ForAddress(stopping.Endpoint, new() { HttpHandler = pinging });
 
         using var session = new Kv.KvClient(channel).Session();
         await AnsweredAsync(session);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Http;
 using KvStore.Server.Http.Json;
@@ -85,7 +86,10 @@ public sealed class LimitsPageTests
         yield return ("Size of all locks per group", Size(LockLimits.TableBytesMax), Exhausted);
         yield return ("Watches per stream",
             $"{Count(WatchStream.WatchesMax)}, or {Count(node.WatchesMax / 2)} through the etcd API", Exhausted);
-        yield return ("Watches per node", $"{Count(node.WatchesMax)} (`WatchesMax`)", Exhausted);
+        var httpStreams = MemoryPlan.For(1L << 30).HttpStreamBytes / MemoryPlan.BytesPerHttpStream / 100 * 100;
+        yield return ("Watches per node",
+            $"{Count(node.WatchesMax)} (`WatchesMax`). HTTP watches and waiting HTTP workers: about "
+            + $"{Count(httpStreams)} per GiB of the memory limit, and one per connection with HTTP/1.1", Exhausted);
         yield return ("Queued watch events per node",
             Size(node.WatchQueueBytesMax), "Slow watches catch up from the history later.");
         yield return ("Queued writes per group",
