@@ -31,24 +31,27 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
         return leg;
     }
 
-    /// <summary>A node has begun the leg, or goes on with it.</summary>
+    /// <summary>
+    /// Records that a node has started or resumed the leg. The node may report a later start than was requested if a
+    /// merge has skipped revisions. <see cref="Finish"/> still expects every write from the requested revision on.
+    /// </summary>
     public void Opened(WatchLeg leg, ulong first, ulong acknowledged)
     {
         if (leg.First != 0)
         {
             Resumed++;
-            if (first != leg.Position + 1) Wrong(leg, $"it was resumed at {first} and not behind {leg.Position}");
+            if (first <= leg.Position) Wrong(leg, $"it was resumed at {first} and not behind {leg.Position}");
             return;
         }
         if (first > log.NewestOf(leg.Range) + FarAhead)
             Wrong(leg,
                 $"it begins at {first}, which is far ahead of {log.NewestOf(leg.Range)}, instead of being refused");
-        if (leg.Query.From is { } asked && first != asked.Value)
+        if (leg.Query.From is { } asked && first < asked.Value)
             Wrong(leg, $"it begins at {first} and not at {asked}, as asked");
         if (leg.Query.From is null && first <= acknowledged)
             Wrong(leg, $"it begins at {first}, though {acknowledged} had been acknowledged before it was asked for");
-        leg.First = first;
-        leg.Position = first - 1;
+        leg.First = leg.Query.From?.Value ?? first;
+        leg.Position = leg.First - 1;
     }
 
     /// <summary>A piece has arrived at the client.</summary>
