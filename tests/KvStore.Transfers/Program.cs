@@ -2,6 +2,6 @@
 using KvStore.Client;
 using KvStore.Transfers;
 
-var options = new KvClientOptions { Timeout = TimeSpan.FromMinutes(1) };
+var options = new KvClientOptions { Timeout = TimeSpan.FromMinutes(1), ConnectTimeout = TimeSpan.FromMinutes(1) };
 await using var client = await KvClient.ConnectAsync(args[0], options);
 await new Bank(client).RunAsync(stop: Task.Run(Console.ReadLine), Console.Out);
