@@ -21,7 +21,7 @@ internal sealed class NestedCalls
     }
 
     /// <summary>Returns an invoker for generated clients, whose calls have the identity of an HTTP request.</summary>
-    /// <param name="request">Supplies the caller and its connection. Its headers are not passed on.</param>
+    /// <param name="request">Supplies the caller and its connection. Its headers are not forwarded.</param>
     /// <param name="token">The bearer token of a signed-in user, or null.</param>
     public CallInvoker For(HttpContext request, string? token) => new NestedCallInvoker(this, request, token);
 
