@@ -1,21 +1,21 @@
 namespace KvStore.Simulation;
 
-/// <summary>What of a run is not in its seed.</summary>
+/// <summary>The settings of a run that its seed does not determine.</summary>
 public sealed record SimulationOptions
 {
     /// <summary>Simulated time under faults, before the cluster is healed.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(150);
 
-    /// <summary>Names of workloads, with commas between; null: all.</summary>
+    /// <summary>Comma-separated names of workloads, or null to let the seed select them.</summary>
     public string? Workload { get; init; }
 
-    /// <summary>Faults of the plan that are left out, by number: what shrinking finds.</summary>
+    /// <summary>The numbers of the planned faults to omit, as shrinking prints them.</summary>
     public IReadOnlySet<int> WithoutFaults { get; init; } = new HashSet<int>();
 
     /// <summary>The names of the only kinds of faults to plan. If it is empty, the seed selects the kinds.</summary>
     public IReadOnlyList<string> OnlyFaults { get; init; } = [];
 
-    /// <summary>Clients; null: the seed picks.</summary>
+    /// <summary>The number of clients, or null to let the seed select it.</summary>
     public int? Clients { get; init; }
 
     /// <summary>
@@ -24,7 +24,7 @@ public sealed record SimulationOptions
     /// </summary>
     public bool OnOneMachine { get; init; }
 
-    /// <summary>Every seed gives more nodes than replicas of a group, so that these move.</summary>
+    /// <summary>Whether every seed has more nodes than replicas per group, so that replicas move.</summary>
     public bool HasSpareNodes { get; init; }
 
     /// <summary>Ranges are split, moved and merged at random, and each client has a map of its own.</summary>
@@ -42,6 +42,6 @@ public sealed record SimulationOptions
     /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
     public bool Upgrades { get; init; }
 
-    /// <summary>Takes the readable log of all that happens; null: none.</summary>
+    /// <summary>Receives the readable trace, unless it is null.</summary>
     public TextWriter? Trace { get; init; }
 }

@@ -4,7 +4,7 @@ namespace KvStore.Simulation;
 public enum SimulationVerdict
 {
     Passed = 0,
-    /// <summary>A check found a broken promise, or a node stopped without a fault that explains it.</summary>
+    /// <summary>A check found a violation, or a node stopped without a fault that explains it.</summary>
     Wrong = 1,
     /// <summary>A healed majority did not elect, commit or converge in time.</summary>
     Stuck = 2,
@@ -19,10 +19,10 @@ public sealed record SimulationOutcome
     /// <summary>The check that failed; null when none did.</summary>
     public string? Check { get; init; }
 
-    /// <summary>What is wrong; null when nothing is.</summary>
+    /// <summary>The description of the failure, or null if the run passed.</summary>
     public string? Message { get; init; }
 
-    /// <summary>The command that shows it again.</summary>
+    /// <summary>The command that reproduces the run.</summary>
     public required string Replay { get; init; }
 
     /// <summary>All simulated time of the run.</summary>
@@ -31,7 +31,7 @@ public sealed record SimulationOutcome
     /// <summary>Client operations that were answered.</summary>
     public required long Operations { get; init; }
 
-    /// <summary>What workloads counted, by what it is.</summary>
+    /// <summary>The workloads' event counts, by name.</summary>
     public required IReadOnlyDictionary<string, long> Counts { get; init; }
 
     /// <summary>Changes of the members of all groups that were committed.</summary>
@@ -41,8 +41,8 @@ public sealed record SimulationOutcome
     public required int Faults { get; init; }
 
     /// <summary>
-    /// Faults of the plan, injected or not: the numbers that <see cref="SimulationOptions.WithoutFaults"/> may name are
-    /// below this.
+    /// The number of planned faults, injected or not. <see cref="SimulationOptions.WithoutFaults"/> takes numbers below
+    /// it.
     /// </summary>
     public required int FaultsPlanned { get; init; }
 

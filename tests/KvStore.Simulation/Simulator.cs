@@ -10,7 +10,7 @@ namespace KvStore.Simulation;
 /// </summary>
 public static class Simulator
 {
-    /// <summary>Runs one seed to its end or to the first thing that is wrong.</summary>
+    /// <summary>Runs one seed to its end or to the first violation.</summary>
     public static SimulationOutcome Run(ulong seed, SimulationOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -25,7 +25,7 @@ public static class Simulator
     }
 
     /// <summary>
-    /// Every eighth seed is one of the small simulation of a group whose members change in every way that Raft allows.
+    /// Every eighth seed runs the small simulation of one group under all kinds of membership changes.
     /// </summary>
     private static bool IsMembership(ulong seed, SimulationOptions options) =>
         options.Workload is null

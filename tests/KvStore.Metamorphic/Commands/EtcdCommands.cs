@@ -58,7 +58,9 @@ internal static class EtcdCommands
             : Describe(step, response.Responses[0].ResponseRange);
     }
 
-    /// <summary>Deletes all keys from one on, and puts that key before or after it, at one revision.</summary>
+    /// <summary>
+    /// Deletes all keys from a start key on, and puts that key before or after the deletion, at one revision.
+    /// </summary>
     public static async Task<string> EtcdReplaceAsync(Step step)
     {
         var put = PutOf(step);

@@ -10,7 +10,7 @@ internal static class HistoryCommands
     public static async Task<string> MarkAsync(Step step)
     {
         var keyspace = step.Keyspace();
-        // With two writes per unit, the revision after one mark is never that of the next, whatever the ranges are.
+        // Two writes per unit keep the revision after one mark below that of the next mark, for any layout of ranges.
         foreach (var key in Keys.Units.Concat(Keys.Units).Select(unit => unit + "mark"))
             step.Seen.Written(keyspace.Name, key, (await keyspace.PutAsync(key, (KvBytes)step.Value)).Revision);
         var snapshot = await keyspace.SnapshotAsync();

@@ -41,8 +41,8 @@ internal static class TransactionCommands
     }
 
     /// <summary>
-    /// Returns null if the keys may be in different units. At a quota they may not, because a delete makes room only
-    /// in its own range.
+    /// Returns the unit that all keys must share, or null if they may differ. They must share one at a quota, because a
+    /// delete frees space only in its own range.
     /// </summary>
     public static string? SharedUnit(Step step, IKvKeyspace keyspace) =>
         step.Client.KeyspacesAtQuota.Contains(keyspace.Name) || step.Chance(25) ? step.Unit() : null;

@@ -4,7 +4,9 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Metamorphic.Commands;
 
-/// <summary>Atomic updates. Both runs could be wrong alike, so a sale also checks its stock and its numbers.</summary>
+/// <summary>
+/// Atomic updates. Both runs could have the same bug, so a sale also checks its stock and its numbers.
+/// </summary>
 internal static class UpdateCommands
 {
     public static async Task<string> UpdateIntegerAsync(Step step)

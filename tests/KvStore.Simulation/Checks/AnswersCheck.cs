@@ -5,13 +5,13 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Every write that a node was asked for is answered, done, refused or of unknown outcome, as long as the node lives.
+/// Checks that a running node answers every write that it receives: with a result, a refusal or an unknown outcome.
 /// </summary>
 internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
 {
     public const string Name = "every write is answered";
 
-    /// <summary>Deadlines are a second away; a leader that lost leadership waits another one for the outcome.</summary>
+    /// <summary>Deadlines are one second, and a deposed leader waits one more second for the outcome.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<long, (NodeLife Life, MonotonicTime Asked)> _open = [];
@@ -28,7 +28,7 @@ internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
         };
     }
 
-    /// <summary>After the cluster was healed and all clients have ended.</summary>
+    /// <summary>Call this after the cluster has been healed and all clients have finished.</summary>
     public void Finish()
     {
         foreach (var (life, asked) in _open.Values)

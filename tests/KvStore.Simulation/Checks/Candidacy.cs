@@ -3,47 +3,49 @@ using KvStore.StateMachine.Leases;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// One campaign and what came of it, as its client knows it. Times are of the virtual clock, in nanoseconds;
-/// <see cref="Never"/> where nothing is known.
+/// One campaign and its outcome, as its client knows them. Times are virtual nanoseconds, or <see cref="Never"/> if
+/// unknown.
 /// </summary>
-/// <param name="granted">When its lease was asked for.</param>
+/// <param name="granted">When the client requested the lease.</param>
 internal sealed class Candidacy(LeaseId lease, TimeSpan timeToLive, string value, long granted)
 {
     public const long Never = long.MaxValue;
 
     public LeaseId Lease => lease;
     public TimeSpan TimeToLive => timeToLive;
-    /// <summary>That it campaigned with.</summary>
+    /// <summary>The value with which the client campaigned.</summary>
     public string Value => value;
-    /// <summary>Repetitions are recognized by more than the lease, so that it wins once at most.</summary>
+    /// <summary>
+    /// Whether retries are deduplicated by more than the lease, so that the campaign wins at most once.
+    /// </summary>
     public bool WinsOnce { get; init; }
 
     public long Called { get; set; } = Never;
-    /// <summary>0: no win was answered.</summary>
+    /// <summary>The token of the win, or 0 if no win was acknowledged.</summary>
     public ulong Token { get; set; }
     public long WonAt { get; set; } = Never;
 
-    /// <summary>When the newest confirmed renewal was sent: the lease lived then.</summary>
+    /// <summary>When the newest confirmed renewal was sent. The lease was alive at that time.</summary>
     public long Confirmed { get; set; } = granted;
-    /// <summary>It keeps its lease alive.</summary>
+    /// <summary>Whether the client keeps the lease alive.</summary>
     public bool IsKept { get; set; }
 
-    /// <summary>From when on it may have been given up, by resignation or with its lease.</summary>
+    /// <summary>The earliest time at which the client may have resigned or given up its lease.</summary>
     public long EndCalled { get; set; } = Never;
-    /// <summary>From when on its token leads no more.</summary>
+    /// <summary>The time from which the token is known not to lead.</summary>
     public long TokenEnded { get; set; } = Never;
-    /// <summary>From when on its lease leads nothing more.</summary>
+    /// <summary>The time from which the lease is known not to hold any leadership.</summary>
     public long LeaseEnded { get; set; } = Never;
 
-    /// <summary>One after the other, in this order.</summary>
+    /// <summary>The proclamations in the order of their calls, which do not overlap.</summary>
     public List<Proclamation> Proclamations { get; } = [];
 }
 
-/// <summary>A value that a leader has asked to show.</summary>
+/// <summary>A value that a leader has asked to publish.</summary>
 internal sealed class Proclamation(string value, long call)
 {
     public string Value => value;
     public long Call => call;
-    /// <summary>When it was answered that it is shown.</summary>
+    /// <summary>When the proclamation was acknowledged.</summary>
     public long Done { get; set; } = Candidacy.Never;
 }

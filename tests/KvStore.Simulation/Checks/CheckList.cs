@@ -1,10 +1,10 @@
 namespace KvStore.Simulation.Checks;
 
-/// <summary>All rules of Raft that are checked in every run. A new one is a file and a line here.</summary>
+/// <summary>The Raft invariants that every run checks. To add one, write its class and list it here.</summary>
 internal static class CheckList
 {
-    /// <param name="isCorrupt">Whether a replica's disk was damaged by a fault: it may have lost what it had
-    /// acknowledged.</param>
+    /// <param name="isCorrupt">Whether a fault has corrupted a replica's disk, so that it may have lost acknowledged
+    /// entries.</param>
     public static IReadOnlyList<ReplicaCheck> Make(Findings findings, bool trustsLeases,
         Func<ObservedReplica, bool> isCorrupt)
     {

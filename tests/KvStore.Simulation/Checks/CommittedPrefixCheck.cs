@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// What is committed stays: all replicas commit the same, none goes back, and none drops from its log an entry that is
-/// committed.
+/// Checks that all replicas commit the same entries, that no commit index decreases, and that no replica truncates a
+/// committed entry.
 /// </summary>
 internal sealed class CommittedPrefixCheck(Findings findings) : ReplicaCheck("committed prefix", findings)
 {

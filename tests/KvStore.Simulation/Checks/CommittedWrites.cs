@@ -10,8 +10,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Every write that was committed, range by range, as replicas have it in their stores: looked at often enough that
-/// compaction takes nothing before it was seen.
+/// The committed writes of each range. They are read from the replicas' stores often enough that compaction removes
+/// none before it has been recorded.
 /// </summary>
 internal sealed class CommittedWrites(VirtualCluster cluster)
 {
@@ -29,7 +29,7 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
     /// <summary>Each write to the default keyspace once, with the range that applied it.</summary>
     public IReadOnlyList<(RangeId Range, CommittedWrite Write)> All => _all;
 
-    /// <summary>In order of (revision, place within it).</summary>
+    /// <summary>The range's writes, ordered by revision and by position within the revision.</summary>
     public IReadOnlyList<CommittedWrite> Of(RangeId range) => _ranges.TryGetValue(range, out var writes) ? writes : [];
 
     public ulong NewestOf(RangeId range) => _followed.TryGetValue(range, out var followed) ? followed.SeenThrough
@@ -78,7 +78,7 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
         }
         catch (Exception none) when (none is NodeException or SnapshotEndedException or ObjectDisposedException)
         {
-            // There is nothing to see here now; another replica has it.
+            // This replica cannot be read now. Another replica has the same writes.
             return;
         }
     }
@@ -112,6 +112,6 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
     }
 }
 
-/// <summary>One write to one key; a null value: it was deleted.</summary>
+/// <summary>One write to one key. A null value stands for a deletion.</summary>
 internal sealed record CommittedWrite(ulong Revision, string Key, string? Value, ulong Create, ulong Version,
     string? Previous);

@@ -3,10 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// One counter that only increments by one change: no acknowledged increment is lost or applied twice, and all that
-/// clients see fits one order that keeps real time. Completed increments have distinct results; one that was called
-/// after another returned has the greater result; a read lies between what had returned before it and what was called
-/// before it returned; and what is missing in the sequence of results is covered by increments of unknown outcome.
+/// Checks that a counter which is incremented by one is linearizable. Acknowledged increments have distinct results in
+/// real-time order. A read lies between the increments that had returned before its call and those that were called
+/// before its return. Increments of unknown outcome must account for all gaps in the results.
 /// </summary>
 internal sealed class CounterCheck(string key, Findings findings)
 {
@@ -27,7 +26,7 @@ internal sealed class CounterCheck(string key, Findings findings)
 
     public void Unknown() => _unknown++;
 
-    /// <summary>After the last operation; the final value was read after everything else had ended.</summary>
+    /// <summary>Call this with the value that was read after all other operations had finished.</summary>
     public void Finish(long? finalValue)
     {
         var results = _observations.Where(each => !each.IsRead).Select(each => each.Value).Order().ToList();
@@ -47,8 +46,8 @@ internal sealed class CounterCheck(string key, Findings findings)
     }
 
     /// <summary>
-    /// In order of calls, with the greatest value that had been seen by then; an increment must exceed it, a read must
-    /// reach it.
+    /// Compares each operation with the highest value seen before its call. An increment must exceed that value, and a
+    /// read must reach it.
     /// </summary>
     private void CheckRealTime()
     {

@@ -3,8 +3,7 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// A replica that told others that it holds entries still holds them after every crash; and it does not say so of
-/// entries that it does not have.
+/// Checks that a replica acknowledges only entries that it has, and still has them after every crash.
 /// </summary>
 internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, bool> isCorrupt)
     : ReplicaCheck("acknowledged entries are durable", findings)
@@ -12,8 +11,8 @@ internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, b
     public override void Sent(ObservedReplica replica, in SentMessage message)
     {
         if (message.Kind != MessageKind.AppendEntriesResponse || message.Reject) return;
-        // Spoken in an older term, for a log that a newer leader has replaced since: as good as a message that was long
-        // on its way.
+        // The acknowledgement is from an older term, and a newer leader has replaced the log since. It is equivalent to
+        // a delayed message.
         if (replica.TermAt(replica.Last) > message.Term) return;
         var index = message.Index;
         if (index > replica.Last)

@@ -5,18 +5,18 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// One election, judged by what its clients saw. Its state is (token, proclamations of that leader), and never goes
-/// back; nobody leads while the leader before can be certain that it does, by a renewal of its lease that was confirmed
-/// later or by the time since it was sent; while a leader can be certain, everybody who asks sees it; after its end was
-/// answered nobody does; and a value that is seen is the one that its leader gave it the number of.
+/// Checks one election against what its clients saw. The pair of token and proclamation count never decreases. No new
+/// leader appears while its predecessor's lease is certainly alive, and every query during that time returns the
+/// predecessor. No query returns a leader whose end was acknowledged. Every returned value matches its proclamation
+/// number.
 /// </summary>
-/// <param name="trustsLeases">Whether clocks keep their bound: if not, a leader's answer to who leads may be old, and
-/// the time of a lease proves nothing.</param>
+/// <param name="trustsLeases">Whether clocks stay within their drift bound. Otherwise a query may be stale, and a
+/// lease's TTL proves nothing.</param>
 internal sealed class ElectionCheck(string election, bool trustsLeases, Findings findings)
 {
     public const string Name = "election";
 
-    /// <summary>Clocks that keep their bound end a lease after 1 / 1.025 of its time at the earliest.</summary>
+    /// <summary>With clocks within their drift bound, a lease lasts for at least 1 / 1.025 of its TTL.</summary>
     private const double Certain = 0.95;
 
     private readonly List<Candidacy> _candidacies = [];
@@ -25,7 +25,7 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
 
     private enum EvidenceKind { Won, Proclaimed, Seen }
 
-    /// <summary>Something that shows that a token led, at the latest when it was returned.</summary>
+    /// <summary>A response which proves that a token was leading no later than the time of its return.</summary>
     private readonly record struct Evidence(long Call, long Return, ulong Token, ulong Proclaimed, EvidenceKind Kind,
         string Value)
     {
@@ -53,7 +53,7 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
 
     public void Add(Sighting sighting) => _sightings.Add(sighting);
 
-    /// <summary>It was answered that its token leads no more.</summary>
+    /// <summary>Records a response which says that the token no longer leads.</summary>
     public void Ended(Candidacy candidacy, long at) => candidacy.TokenEnded = Math.Min(candidacy.TokenEnded, at);
 
     public void Finish()
@@ -86,7 +86,7 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
         return evidence;
     }
 
-    /// <summary>What shows a leader shows none older than what had been shown before it was asked for.</summary>
+    /// <summary>Checks that no response shows an older leader than one that was returned before its call.</summary>
     private void CheckOrder(List<Evidence> evidence)
     {
         var returned = evidence.OrderBy(each => each.Return).ToList();
@@ -102,7 +102,7 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
         }
     }
 
-    /// <summary>Nobody leads with a greater token before the one before it can have ended.</summary>
+    /// <summary>Checks that no greater token leads before the previous leadership can have ended.</summary>
     private void CheckOneLeads(List<Candidacy> wins, List<Evidence> evidence)
     {
         var returned = evidence.OrderBy(each => each.Return).ToList();
@@ -121,7 +121,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     }
 
     /// <summary>
-    /// Who asks between a win and its first possible end is told of it; who asks after its end is not.
+    /// Checks that a query between a win and its earliest possible end returns the winner, and that a query after its
+    /// end does not.
     /// </summary>
     private void CheckSeen(List<Candidacy> wins)
     {
@@ -152,8 +153,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     }
 
     /// <summary>
-    /// The value is the one that its leader campaigned with, or of the proclamation that the answer names, which had
-    /// been called.
+    /// Checks that the value is the leader's campaign value, or that of the numbered proclamation, which must have been
+    /// called already.
     /// </summary>
     private void CheckSighting(Sighting seen)
     {
@@ -174,7 +175,7 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
         && candidacy.Proclamations[(int)seen.Proclaimed - 1] is var proclamation && proclamation.Value == seen.Value
         && proclamation.Call < seen.Return;
 
-    /// <summary>Until when the leader was certainly not replaced: it had not given up, and its lease lived.</summary>
+    /// <summary>The time until which the leader had not resigned and its lease was certainly alive.</summary>
     private long LeadsUntil(Candidacy win) =>
         Math.Min(win.EndCalled, win.Confirmed + (trustsLeases ? (long)(win.TimeToLive.Ticks * 100 * Certain) : 0));
 

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// The first thing that was found. A check may run deep inside a turn of a node, which would take an exception for its
-/// own failure; so it reports here, and the world stops.
+/// Records the first violation and halts the simulation. Checks report here instead of throwing, because they may run
+/// inside a node's turn, where an exception would count as a failure of the node.
 /// </summary>
 internal sealed class Findings(Action halt)
 {

@@ -7,9 +7,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// No stale read: an answer names the range's revision that it was read at, and for a linearizable read that is at
-/// least the greatest revision acknowledged to anybody before the read was called; for a bounded read, before its
-/// bound. Found at once, where the linearizability of the whole history is decided at the end.
+/// Detects stale reads immediately, before the linearizability check at the end. A linearizable read must report at
+/// least the highest revision that was acknowledged before its call. A bounded read must report at least the highest
+/// revision that was acknowledged before its staleness bound.
 /// </summary>
 internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
 {
@@ -24,7 +24,7 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     /// <summary>Also compares the revisions of each colocation unit, which keep their order across hand-offs.</summary>
     public bool FollowsKeys { get; init; }
 
-    /// <summary>Switched off when clocks run beyond their bound: then a leader lease promises nothing.</summary>
+    /// <summary>False if clocks exceed their drift bound, because a leader lease then guarantees nothing.</summary>
     public bool TrustsLeases { get; set; } = true;
 
     public void Acknowledged(RangeId range, Revision revision, string key = "")
@@ -33,7 +33,7 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
         if (FollowsKeys) Add(_units, UnitOf(key), revision);
     }
 
-    /// <summary>Before a read is sent: the revision that it has to see.</summary>
+    /// <summary>Returns the lowest revision that a read may report. Call this before the read is sent.</summary>
     public Revision Expect(RangeId range, ReadConsistency consistency, TimeSpan maxStaleness, string key = "")
     {
         var ofRange = Expect(_ranges.GetValueOrDefault(range), consistency, maxStaleness);

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// While a leader lease holds, by its holder's own clock, nobody else becomes leader of the group. Only while clocks
-/// keep their bound.
+/// Checks that no other replica becomes leader while a leader lease is valid by its holder's clock. This applies only
+/// while clocks stay within their drift bound.
 /// </summary>
 internal sealed class LeaseExclusionCheck(Findings findings) : ReplicaCheck("leader lease", findings)
 {
@@ -12,8 +12,8 @@ internal sealed class LeaseExclusionCheck(Findings findings) : ReplicaCheck("lea
     {
         foreach (var other in replica.Group.Replicas.Values)
         {
-            // Of a leader that stood still from its election on the end of the turn is seen late: one of a greater term
-            // may lead by then.
+            // A leader that was paused directly after its election is observed late, when a leader of a higher term may
+            // already exist.
             if (other != replica && other.Term < term && other.LeaseLeft is var left && left > TimeSpan.Zero)
                 Report($"{replica} leads in term {term}, while {other} still has a lease for "
                     + $"{left.TotalMilliseconds} ms");

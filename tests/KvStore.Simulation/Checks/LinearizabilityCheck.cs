@@ -2,7 +2,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>The history of all clients is linearizable, key by key. An undecided history is no pass.</summary>
+/// <summary>Checks that the history of each key is linearizable. An undecided history counts as a failure.</summary>
 internal sealed class LinearizabilityCheck(Findings findings)
 {
     public const string Name = "linearizability";

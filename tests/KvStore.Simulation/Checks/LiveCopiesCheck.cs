@@ -4,18 +4,18 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// A change of members never leaves a group with fewer live copies than it had: no voter that answers goes while a
-/// silent one stays, and who becomes a voter holds what was committed some time before.
+/// Checks that a membership change never reduces a group's live replicas. No responsive voter is removed while an
+/// unresponsive one stays, and a new voter has the entries that were committed some time earlier.
 /// </summary>
 internal sealed class LiveCopiesCheck : ReplicaCheck
 {
     /// <summary>
-    /// A leader takes a node for live that it has heard of a second ago, and does not see its own pauses.
+    /// A leader treats a node as live for a second after its last message, and does not notice its own pauses.
     /// </summary>
     private static readonly TimeSpan Notice = TimeSpan.FromSeconds(3), Heard = TimeSpan.FromMilliseconds(500);
 
     private readonly VirtualCluster _cluster;
-    /// <summary>When an answer of the first replica to a heartbeat of the second one last arrived.</summary>
+    /// <summary>When the first replica's latest response to a heartbeat of the second replica arrived.</summary>
     private readonly Dictionary<(ReplicaId, ReplicaId), MonotonicTime> _heard = [];
     private readonly Dictionary<GroupId, SortedDictionary<LogIndex, (Term Term, Configuration Configuration)>> _changes
         = [];
@@ -52,7 +52,7 @@ internal sealed class LiveCopiesCheck : ReplicaCheck
         }
     }
 
-    /// <summary>Null when nobody knows, and for the second half of a change.</summary>
+    /// <summary>Returns null if the voters are unknown, and for the second half of a joint change.</summary>
     private IReadOnlyList<ReplicaId>? VotersBefore(ObservedReplica leader, Entry entry, Configuration next)
     {
         if (next.IsJoint) return [.. next.Outgoing];

@@ -3,9 +3,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// One lock and the keys that are written under it. Tokens grow with real time. Once an acquisition has returned, no
-/// write with an older token that is called afterwards is accepted; and in the order in which a range applied them,
-/// tokens never go back, whenever the writes were called. What a section adds to a key is lost to no other section.
+/// Checks one lock and the keys that it protects. Tokens increase in real-time order. After an acquisition has
+/// returned, no later write with an older token is accepted. Each range applies writes in the order of their tokens. No
+/// critical section overwrites the update of another.
 /// </summary>
 internal sealed class LockCheck(string name, Findings findings)
 {
@@ -21,11 +21,11 @@ internal sealed class LockCheck(string name, Findings findings)
 
     public string Lock => name;
 
-    /// <summary>The greatest token with which an acquisition has returned.</summary>
+    /// <summary>The highest token that an acquisition has returned.</summary>
     public ulong Newest => _newest;
 
     /// <param name="before"><see cref="Newest"/> when the acquisition was called.</param>
-    /// <param name="token">With which it returned.</param>
+    /// <param name="token">The token that the acquisition returned.</param>
     public void Acquired(ulong before, ulong token)
     {
         if (token <= before)

@@ -2,7 +2,7 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>What the checks remember of one group: what was ever committed, and by when.</summary>
+/// <summary>The checks' record of one group: every committed entry, and when it was committed.</summary>
 internal sealed class ObservedGroup(GroupId id)
 {
     private readonly List<(ulong Term, ulong SeenIn)> _committed = [];
@@ -11,15 +11,15 @@ internal sealed class ObservedGroup(GroupId id)
     public SortedDictionary<ReplicaId, ObservedReplica> Replicas { get; } = [];
     public LogIndex Committed => new((ulong)_committed.Count);
 
-    /// <summary>The newest applied change of its members.</summary>
+    /// <summary>The index of the newest applied membership change.</summary>
     public LogIndex LastChange { get; set; }
 
     /// <summary>The term of the entry that was committed at an index.</summary>
     public Term CommittedTermAt(LogIndex index) => new(_committed[(int)index.Value - 1].Term);
 
     /// <summary>
-    /// The term of the replica that was the first to know that the entry is committed: it was committed in that term or
-    /// before.
+    /// The term of the first replica that knew the entry to be committed. The entry was committed in that term or
+    /// earlier.
     /// </summary>
     public Term CommittedIn(LogIndex index) => new(_committed[(int)index.Value - 1].SeenIn);
 

@@ -3,8 +3,7 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// What the checks remember of one replica, through all its lives: a copy of its log, made from what it gave to its
-/// WAL.
+/// The checks' record of one replica across restarts, with a copy of its log that is built from its WAL writes.
 /// </summary>
 internal sealed class ObservedReplica(ObservedGroup group, ReplicaId id, NodeId node, Func<TimeSpan> leaseLeft)
 {
@@ -14,7 +13,7 @@ internal sealed class ObservedReplica(ObservedGroup group, ReplicaId id, NodeId 
     public ReplicaId Id => id;
     public NodeId Node => node;
 
-    /// <summary>How long its leader lease still holds by its own clock; nothing when it has none or is down.</summary>
+    /// <summary>The remaining time of its leader lease by its own clock. Zero if it has no lease or is down.</summary>
     public TimeSpan LeaseLeft => leaseLeft();
 
     public Term Term { get; set; }
@@ -22,18 +21,18 @@ internal sealed class ObservedReplica(ObservedGroup group, ReplicaId id, NodeId 
     public LogIndex Commit { get; set; }
     public LogIndex Applied { get; set; }
 
-    /// <summary>It has told others that its log is durable up to here.</summary>
+    /// <summary>The highest index that the replica has acknowledged as durable.</summary>
     public LogIndex Acknowledged { get; set; }
 
-    /// <summary>It has told others something that binds it to this term: a vote, or entries.</summary>
+    /// <summary>The highest term in which the replica has sent a vote or entries.</summary>
     public Term BoundTo { get; set; }
 
-    /// <summary>The log begins behind this.</summary>
+    /// <summary>The index before the first entry of the log.</summary>
     public LogIndex Base { get; private set; }
     public Term BaseTerm { get; private set; }
     public LogIndex Last => Base + (ulong)_terms.Count;
 
-    /// <summary>None where the log holds nothing.</summary>
+    /// <summary>Returns no term for an index that the log does not contain.</summary>
     public Term TermAt(LogIndex index)
     {
         if (index == Base) return BaseTerm;

@@ -3,19 +3,21 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Keeps the copies of all replicas' logs, and tells the checks what happens, each thing in its order with the copies.
+/// Maintains the copies of all replicas' logs, and notifies the checks of each event before it updates the copy.
 /// </summary>
 internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
 {
     private readonly ReplicaCheck[] _checks = [.. checks];
     private readonly SortedDictionary<GroupId, ObservedGroup> _groups = [];
-    /// <summary>Only looked up: every message is.</summary>
+    /// <summary>Used only for lookups, once per message, so its order does not affect determinism.</summary>
     private readonly Dictionary<(GroupId, ReplicaId), ObservedReplica> _replicas = [];
 
     /// <summary>How often some replica became the leader of its group.</summary>
     public long Leaderships { get; private set; }
 
-    /// <summary>Changes of members that were committed; one through a joint configuration counts once.</summary>
+    /// <summary>
+    /// The number of committed membership changes. A change through a joint configuration counts once.
+    /// </summary>
     public long Changes { get; private set; }
 
     public ObservedGroup GroupOf(GroupId id)
@@ -51,7 +53,7 @@ internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
         foreach (var entry in entries) replica.Append(entry);
     }
 
-    /// <summary>What the replica now shows of itself.</summary>
+    /// <summary>Records the state that the replica currently publishes.</summary>
     public void Look(ObservedReplica replica, Term term, bool isLeader, LogIndex commit)
     {
         var isNew = isLeader && (!replica.IsLeader || term != replica.Term);

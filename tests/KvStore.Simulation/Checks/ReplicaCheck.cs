@@ -3,24 +3,24 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// A rule of Raft, looked at from outside. Each is told what happens and reports what must not. The replica's copy of
-/// the log is brought up to date after the call.
+/// Checks a Raft invariant from outside the product. A check is notified of each event and reports violations. The copy
+/// of the replica's log is updated after the notification.
 /// </summary>
 internal abstract class ReplicaCheck(string name, Findings findings)
 {
     public virtual void Started(ObservedReplica replica, RaftInitialState start) { }
 
-    /// <summary>Before its entries are in the copy of the log.</summary>
+    /// <summary>Called before the entries are added to the copy of the log.</summary>
     public virtual void Logging(ObservedReplica replica, IReadOnlyList<Entry> entries) { }
 
     public virtual void BecameLeader(ObservedReplica replica, Term term) { }
 
-    /// <summary>The commit index moved from <see cref="ObservedReplica.Commit"/> on.</summary>
+    /// <summary>Called when the commit index advances beyond <see cref="ObservedReplica.Commit"/>.</summary>
     public virtual void Committed(ObservedReplica replica, LogIndex commit) { }
 
     public virtual void Applied(ObservedReplica replica, LogIndex index, ulong hash) { }
 
-    /// <summary>A message leaves; it may never arrive.</summary>
+    /// <summary>Called when a message is sent. The message may never arrive.</summary>
     public virtual void Sent(ObservedReplica replica, in SentMessage message) { }
 
     protected void Report(string what) => findings.Report(name, what);

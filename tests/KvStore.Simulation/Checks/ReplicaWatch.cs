@@ -5,14 +5,11 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>
-/// Watches the replicas of a virtual cluster: their logs as they give them to the WAL, what they apply, publish and
-/// send.
-/// </summary>
+/// <summary>Observes the replicas of a virtual cluster: what they write to the WAL, apply, publish and send.</summary>
 internal sealed class ReplicaWatch
 {
     private readonly ReplicaBook _book;
-    /// <summary>By the node's id; only looked up.</summary>
+    /// <summary>Indexed by node id, and used only for lookups.</summary>
     private readonly List<List<(ObservedReplica Replica, GroupReplica Live)>> _onNode = [];
 
     public ReplicaWatch(VirtualCluster cluster, ReplicaBook book)

@@ -4,8 +4,8 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// A write that is repeated under its session and sequence is applied once: whatever answers come, early or late, from
-/// whatever node, they are the same.
+/// Checks that all responses to one session and sequence number are equal, whenever and from whichever node they
+/// arrive.
 /// </summary>
 internal sealed class SessionAnswersCheck(Findings findings)
 {

@@ -3,8 +3,8 @@ using KvStore.StateMachine.Locks;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>What was answered to a question who leads.</summary>
-/// <param name="Token">0: nobody.</param>
+/// <summary>The response to a query for the leader of an election.</summary>
+/// <param name="Token">The leader's token, or 0 if there is no leader.</param>
 /// <param name="Proclaimed">How often the leader had replaced its value.</param>
 internal sealed record Sighting(long Call, long Return, ulong Token, ulong Lease, ulong Proclaimed, string Value)
 {

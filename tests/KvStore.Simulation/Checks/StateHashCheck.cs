@@ -2,10 +2,10 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>All replicas have the same state at the same index: the hash over effects is equal at every one.</summary>
+/// <summary>Checks that all replicas have the same state hash at every log index.</summary>
 internal sealed class StateHashCheck(Findings findings) : ReplicaCheck("state hash", findings)
 {
-    /// <summary>By index. Where nobody has applied an entry the replica is none.</summary>
+    /// <summary>Indexed by log index. An entry that no replica has applied yet has no replica id.</summary>
     private readonly Dictionary<GroupId, List<(ulong Hash, ReplicaId First)>> _hashes = [];
 
     public override void Applied(ObservedReplica replica, LogIndex index, ulong hash)

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// A replica votes for one candidate a term, for ever, through all its crashes; and what binds it to a term is durable
-/// before it says so. Seen on the wire.
+/// Checks in the sent messages that a replica votes for at most one candidate per term, also across crashes, and that
+/// its term and vote are durable before it sends them.
 /// </summary>
 internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> isCorrupt)
     : ReplicaCheck("one vote a term", findings)

@@ -6,16 +6,16 @@ using KvStore.StateMachine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// What every watch promises, against the log of all that was committed: its events are in order; each comes once;
-/// those of a revision come together; none is missing, also where it was resumed; what it tells of a key (value, create
-/// revision, version) is what was written; so is what was there before; filters leave out what they say and nothing
-/// else; bookmarks are never ahead; and "from now" begins behind all that was acknowledged before.
+/// Compares every watch with the committed writes. Events arrive in order, exactly once and grouped by revision, also
+/// across resumptions. Their values, create revisions, versions and previous values match the writes. Filters omit
+/// exactly the events that they name, bookmarks are never ahead, and a watch "from now" starts after all acknowledged
+/// writes.
 /// </summary>
 internal sealed class WatchCheck(Findings findings, CommittedWrites log)
 {
     public const string Name = "watch";
 
-    /// <summary>More than could be committed between two looks at the log.</summary>
+    /// <summary>More revisions than can be committed between two readings of the log.</summary>
     private const ulong FarAhead = 50_000;
 
     private readonly List<WatchLeg> _legs = [];
@@ -54,7 +54,7 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
         leg.Position = leg.First - 1;
     }
 
-    /// <summary>A piece has arrived at the client.</summary>
+    /// <summary>Records a batch that has arrived at the client.</summary>
     public void Told(WatchLeg leg, WatchBatch piece)
     {
         var last = leg.Position;
@@ -91,7 +91,7 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
             Wrong(leg, $"{error.Code}: {error.Message}");
     }
 
-    /// <summary>After the last event.</summary>
+    /// <summary>Call this after the last event.</summary>
     public void Finish()
     {
         foreach (var leg in _legs)
@@ -120,7 +120,7 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
     private static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
 }
 
-/// <summary>One watch of a client, over all nodes that it was resumed at.</summary>
+/// <summary>One watch of a client, including its resumptions at other nodes.</summary>
 internal sealed class WatchLeg(RangeId range, WatchQuery query, string name)
 {
     /// <summary>The range that had its keys when it was last opened.</summary>
@@ -128,13 +128,13 @@ internal sealed class WatchLeg(RangeId range, WatchQuery query, string name)
 
     public WatchQuery Query => query;
 
-    /// <summary>0: no node has begun it yet.</summary>
+    /// <summary>The first revision of the watch, or 0 if no node has started it yet.</summary>
     public ulong First { get; set; }
 
-    /// <summary>All up to here was told.</summary>
+    /// <summary>The revision up to which all events have been delivered.</summary>
     public ulong Position { get; set; }
 
-    /// <summary>What it had still to tell is gone, or its client has had enough.</summary>
+    /// <summary>Whether the undelivered events were compacted, or the client has cancelled the watch.</summary>
     public bool IsOver { get; set; }
 
     public List<CommittedWrite> Told { get; } = [];

@@ -8,7 +8,7 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>One command of one client. It is answered once; the second answer is a finding.</summary>
+/// <summary>One command of one client. A second response to it is a violation.</summary>
 internal sealed class ClientBatch(Action<Reply<CommandResult>> answered, Action<string> broken) : WriteBatch
 {
     private bool _done;
@@ -41,7 +41,7 @@ internal sealed class ClientBatch(Action<Reply<CommandResult>> answered, Action<
         return Validated(message);
     }
 
-    /// <summary>As the server has the commands of its callers checked.</summary>
+    /// <summary>Validates the commands as the server does for its callers.</summary>
     public static ValidatedCommands Validated(RangeCommands message, CommandLimits? limits = null) =>
         CommandValidator.Check(message.ToByteArray(), limits ?? CommandLimits.Default, out var validated) is { } refusal
         ? throw new InvalidOperationException($"a client of the simulation sent what no node takes: {refusal.Message}")

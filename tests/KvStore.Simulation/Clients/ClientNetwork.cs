@@ -4,15 +4,15 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// The way of a request from a client to a node and back: it takes time, and either half can get lost. A dead node
-/// answers nothing.
+/// Carries requests and responses between clients and nodes. Both are delayed and can be lost, and a dead node does not
+/// respond.
 /// </summary>
 internal sealed class ClientNetwork(VirtualCluster cluster)
 {
     private static readonly NodeError Unreachable = new(NodeErrorCode.Unavailable, "connection refused");
     private readonly VirtualRandom _random = VirtualRandom.Stream(cluster.Seed, "client network");
 
-    /// <summary>Requests, and answers, of a thousand that get lost.</summary>
+    /// <summary>How many of 1,000 requests and responses are lost.</summary>
     public int LostOfThousand { get; set; }
 
     public Task<Reply<T>> CallAsync<T>(VirtualNode node, TimeSpan timeLimit,

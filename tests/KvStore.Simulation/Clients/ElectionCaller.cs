@@ -9,17 +9,17 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// How a client speaks for a leader, and asks who leads: as the SDK does, again and again while the outcome is unknown
-/// and it has patience.
+/// Makes a client's election calls. Like the SDK, it retries while the outcome is unknown and its timeout has not
+/// expired.
 /// </summary>
 internal sealed class ElectionCaller(SimulatedClient client)
 {
-    /// <summary>A question has its answer soon, or goes to another node.</summary>
+    /// <summary>A query that is not answered within this time is sent to another node.</summary>
     private static readonly TimeSpan QuestionTime = TimeSpan.FromMilliseconds(500);
 
     private readonly HomeCaller _home = new(client);
 
-    /// <param name="number">Which of its leadership's proclamations it is, from 1 on.</param>
+    /// <param name="number">The number of the proclamation within its leadership, from 1.</param>
     public Task<Reply<bool>> ProclaimAsync(string election, ulong token, ulong number, ReadOnlyMemory<byte> value) =>
         _home.RepeatAsync<bool>(election,
             (node, _, answer) =>
@@ -27,12 +27,12 @@ internal sealed class ElectionCaller(SimulatedClient client)
                     ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
             error => answer(error is null ? Reply<bool>.Of(true) : Reply<bool>.Refused(error))));
 
-    /// <summary>Who leads now, asked of any node first.</summary>
+    /// <summary>Queries the current leader, starting at a random node.</summary>
     public Task<Reply<LockDescription>> LeaderAsync(string election) =>
         new HomeCaller(client).RepeatAsync<LockDescription>(election,
             (node, _, answer) => Describe(node, election, answer), QuestionTime);
 
-    /// <summary>Once; it is not repeated.</summary>
+    /// <summary>Renews the lease with a single attempt.</summary>
     public async Task<Reply<CommandResult>> RenewAsync(LeaseId lease)
     {
         var command = new GroupCommand { KeepLeasesAlive = new KeepLeasesAlive { Leases = { lease.Value } } };
@@ -49,7 +49,7 @@ internal sealed class ElectionCaller(SimulatedClient client)
                 Propose(node, lease, new GroupCommand { RevokeLease = new RevokeLease { Lease = lease.Value } },
                     answer));
 
-    /// <summary>At this node; the read is linearizable wherever it is.</summary>
+    /// <summary>Reads the election at this node. The read is linearizable at any node.</summary>
     public async void Describe(VirtualNode node, string election, Action<Reply<LockDescription>> answer)
     {
         try

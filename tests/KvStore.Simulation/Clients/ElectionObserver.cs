@@ -9,14 +9,14 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Observes an election at one node, as the server does for its callers: it reads once, and then after each change that
-/// the node tells, until the node dies or a read fails.
+/// Observes an election at one node, as the server does for its callers. It reads once at the start and after each
+/// change notification, until the node dies or a read fails.
 /// </summary>
 internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck check, VirtualNode node)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReadMax = TimeSpan.FromSeconds(5);
-    /// <summary>From the node to who observes.</summary>
+    /// <summary>The delay from the node to the observer.</summary>
     private static readonly TimeSpan Way = TimeSpan.FromMicroseconds(300);
 
     private readonly ElectionCaller _caller = new(client);
@@ -27,7 +27,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
 
     public NodeId Node => node.Id;
 
-    /// <summary>What was told last; null: nothing yet.</summary>
+    /// <summary>The last observed state, or null before the first.</summary>
     public Sighting? Last { get; private set; }
 
     public async Task ObserveAsync(Func<bool> isDone)
@@ -54,7 +54,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             if (Last is null || !Last.IsOf(reply.Answer!)) Run.OperationAnswered();
             Last = check.Seen(called, client.Time, reply.Answer!);
         }
-        // A node that has died has nobody to tell.
+        // The watch of a dead node needs no disposal.
         if (!life.HasEnded) watch.Dispose();
     }
 
@@ -66,7 +66,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             {
                 if (life.HasEnded) return;
                 _changes++;
-                // It comes in the middle of a turn of the node.
+                // The notification arrives in the middle of the node's turn.
                 Run.Cluster.Clock.After(Way, () => _wake?.TrySetResult());
             });
         }

@@ -6,24 +6,25 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// How a client asks for a lock or an election: it asks any node, follows whom that names, and asks again while it has
-/// patience.
+/// Sends a client's lock and election requests. It starts at any node, follows redirects, and retries until its
+/// timeout.
 /// </summary>
 internal sealed class HomeCaller(SimulatedClient client)
 {
-    /// <summary>Long enough for a claim to wait.</summary>
+    /// <summary>Long enough for a request that waits for the lock.</summary>
     public static readonly TimeSpan AttemptTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
     private VirtualNode? _node;
     /// <summary>
-    /// Had no answer to the last attempt: another node is asked next, for one that was wiped never answers.
+    /// The node that did not answer the last attempt. The next attempt avoids it, because a wiped node never answers.
     /// </summary>
     private VirtualNode? _silent;
 
     private SimulationRun Run => client.Run;
 
     /// <summary>
-    /// The answer, or a refusal that stays: of the lease, the token or the session. Lost: neither came in time.
+    /// Returns the response, or a permanent refusal of the lease, the token or the session. The reply is lost if
+    /// neither arrives in time.
     /// </summary>
     public async Task<Reply<T>> RepeatAsync<T>(string name, Action<VirtualNode, GroupId, Action<Reply<T>>> request,
         TimeSpan? attemptTime = null)

@@ -5,12 +5,12 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>How a client takes and gives up locks: it asks again with the same lease while it has patience.</summary>
+/// <summary>Acquires and releases locks for a client, and retries with the same lease until its timeout.</summary>
 internal sealed class LockCaller(SimulatedClient client)
 {
     private readonly HomeCaller _home = new(client);
 
-    /// <summary>None when no group could grant one in time.</summary>
+    /// <summary>Returns no lease if no group could grant one in time.</summary>
     public async Task<LeaseId> GrantAsync(string name, TimeSpan timeToLive)
     {
         var command = new GroupCommand
@@ -27,7 +27,7 @@ internal sealed class LockCaller(SimulatedClient client)
         return new LeaseId(reply.Answer);
     }
 
-    /// <summary>The token; 0 when the lock could not be had: the lease ended over it, or patience did.</summary>
+    /// <summary>Returns the token, or 0 if the lease or the client's timeout expired first.</summary>
     public Task<ulong> AcquireAsync(string name, LeaseId lease) => AcquireAsync(new LockAcquisition(name, lease));
 
     public async Task<ulong> AcquireAsync(LockAcquisition acquisition)
@@ -41,7 +41,7 @@ internal sealed class LockCaller(SimulatedClient client)
         return reply.Answer.Token;
     }
 
-    /// <summary>Lost: it was not answered in time.</summary>
+    /// <summary>The reply is lost if no response arrives in time.</summary>
     public Task<Reply<bool>> ReleaseAsync(string name, ulong token) =>
         _home.RepeatAsync<bool>(name,
             (node, _, answer) =>

@@ -2,7 +2,7 @@ using KvStore.Node;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>What came back from a node: an answer, an error, or nothing in time.</summary>
+/// <summary>A node's response, an error, or a timeout.</summary>
 internal readonly record struct Reply<T>(T? Answer, NodeError? Error, bool IsLost)
 {
     public static Reply<T> Of(T answer) => new(answer, null, false);

@@ -14,8 +14,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// One sequential client that behaves as the SDK does: it follows the leader, writes under a session, and repeats a
-/// write of unknown outcome with its first session and sequence until it knows, or until its patience ends.
+/// One sequential client that behaves like the SDK. It follows the leader and writes under a session. It retries a
+/// write of unknown outcome with the same session and sequence number until it learns the outcome or times out.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -26,9 +26,7 @@ internal sealed class SimulatedClient
     private readonly SortedDictionary<GroupId, VirtualNode> _leaders = [];
     private ulong _sequence;
 
-    /// <summary>
-    /// Waits long enough for an attempt to hear what a node says that has stood still or lost leadership.
-    /// </summary>
+    /// <summary>Whether an attempt waits long enough to receive the response of a paused or deposed leader.</summary>
     private readonly bool _isPatient;
 
     public SimulatedClient(SimulationRun run, int number)
@@ -52,15 +50,13 @@ internal sealed class SimulatedClient
     /// </summary>
     public TimeSpan? WriteTimeout { get; init; }
 
-    /// <summary>Without one, a write of unknown outcome is not repeated.</summary>
+    /// <summary>A client without sessions does not retry a write of unknown outcome.</summary>
     public bool UsesSessions { get; }
 
-    /// <summary>
-    /// Under which number the history knows this client; a new one after each operation of unknown outcome.
-    /// </summary>
+    /// <summary>The client's number in the history. It changes after each operation of unknown outcome.</summary>
     public int HistoryNumber { get; private set; }
 
-    /// <summary>The workload is to come to an end.</summary>
+    /// <summary>Whether the workload must stop.</summary>
     public bool IsOver => _run.IsOver;
 
     public long Time => _run.Cluster.Clock.Now.Nanoseconds;
@@ -106,7 +102,7 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>Reads as often as it takes; null when nothing answered within the client's patience.</summary>
+    /// <summary>Retries until the read succeeds. Returns null at the client's timeout.</summary>
     public async Task<ReadAnswer?> ReadAsync(string key, ReadConsistency consistency, TimeSpan maxStaleness = default)
     {
         var since = _run.Cluster.Clock.Now;
@@ -134,8 +130,8 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// Repeats a call that may safely run twice, at the leader of a group or at any node, until it is answered, its
-    /// revision is compacted, or the client's patience ends.
+    /// Retries an idempotent call, at the leader of a group or at any node, until it is answered, its revision is
+    /// compacted, or the client times out.
     /// </summary>
     public Task<Reply<T>> CallAsync<T>(GroupId? leaderOf, Func<VirtualNode, Task<T>> call) =>
         CallRoutedAsync(() => leaderOf, call);
@@ -175,8 +171,8 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// A session of a group and the next sequence under it; none for a client without sessions, or when none could be
-    /// opened in time.
+    /// Returns a session of the group and its next sequence number. Returns no session if the client uses none, or if
+    /// none could be opened in time.
     /// </summary>
     public async Task<(SessionId Session, ulong Sequence)> SequenceAsync(GroupId group)
     {
@@ -231,7 +227,7 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>As the server's batched reads, with values that are all found at once.</summary>
+    /// <summary>Reads as the server's batched reads do, which fetch all values together.</summary>
     private static ValueTask<GetAnswer> GetTogetherAsync(VirtualNode node, RangeRoute route, byte[] key,
         ReadConsistency consistency, TimeSpan maxStaleness) =>
         node.Node.Reads.ReadRangeAsync(route, consistency, maxStaleness, (node.Life, Key: key), static (owned, query) =>
@@ -281,5 +277,5 @@ internal sealed class SimulatedClient
             _isPatient ? TimeSpan.FromSeconds(5) : TimeSpan.FromMilliseconds(900));
 }
 
-/// <summary>What a read found: null for an absent key.</summary>
+/// <summary>The result of a read. The value is null for an absent key.</summary>
 internal readonly record struct ReadAnswer(string? Value, Revision Revision);

@@ -10,10 +10,10 @@ using TransactionResult = KvStore.Linearizability.TransactionResult;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>Carries out transactions as the history describes them, and records what became of them.</summary>
+/// <summary>Runs transactions that are given in the history's form, and records their outcomes.</summary>
 internal sealed class TransactionCaller(LinearizabilityCheck check)
 {
-    /// <summary>Null: no answer came, or a refusal; the history has it.</summary>
+    /// <summary>Returns null after a timeout or a refusal, which the history records.</summary>
     public async Task<TransactionResult?> CallAsync(SimulatedClient client, Transaction transaction)
     {
         var operation = Operation.Transact(client.HistoryNumber, transaction, client.Time);

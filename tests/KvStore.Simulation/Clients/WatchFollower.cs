@@ -10,13 +10,12 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Follows one watch as the SDK does: at any node, behind what it was told last, as often as the node dies, the
-/// connection breaks or the node sends it away. Sometimes it is slow, and sometimes it leaves a watch behind that
-/// nobody reads any more.
+/// Follows one watch like the SDK. It resumes at any node after the last delivered revision when the node dies, the
+/// connection breaks or the node cancels the watch. Sometimes it reads slowly, or abandons a watch without closing it.
 /// </summary>
 internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
 {
-    /// <summary>Until the leg is over or the caller has what it wants.</summary>
+    /// <summary>Runs until the watch is over or <paramref name="isDone"/> returns true.</summary>
     public async Task FollowAsync(WatchLeg leg, Func<bool> isDone)
     {
         while (!leg.IsOver && !isDone() && !client.Run.IsHalted)
@@ -100,7 +99,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
                 consumer.OnBatchAvailable = false;
                 continue;
             }
-            // On its way to the client it gets lost with the connection.
+            // The connection breaks, and the batch is lost on its way to the client.
             if (client.Random.ChanceIn(20)) break;
             check.Told(leg, piece);
             if (piece.Kind == WatchBatchKind.Ended)
@@ -111,7 +110,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             if (client.Random.Chance(5))
                 await cluster.DelayAsync(client.Random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(2)));
         }
-        // A connection that broke without a word leaves a watch behind that nobody takes from.
+        // A connection that breaks silently leaves a watch that nobody reads.
         if (!life.HasEnded && client.Random.Chance(70)) watch.Cancel();
     }
 
@@ -123,7 +122,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
         }
         catch (Exception none) when (none is NodeException or LifeEndedException)
         {
-            // The bookmark does not come; others do.
+            // This bookmark is not sent, but later ones are.
             return;
         }
     }

@@ -2,7 +2,7 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>What a client knows of its write in the end.</summary>
+/// <summary>What a client finally knows about its write.</summary>
 internal readonly record struct WriteOutcome(WriteKnowledge Knowledge, CommandResult Result)
 {
     public bool IsDone => Knowledge == WriteKnowledge.Done;
@@ -10,9 +10,9 @@ internal readonly record struct WriteOutcome(WriteKnowledge Knowledge, CommandRe
 
 internal enum WriteKnowledge
 {
-    /// <summary>It was applied once; the result says how.</summary>
+    /// <summary>The write was applied once, with the given result.</summary>
     Done,
-    /// <summary>It certainly was not and will not be applied.</summary>
+    /// <summary>The write was not applied and never will be.</summary>
     Failed,
     Unknown,
 }

@@ -5,7 +5,7 @@ namespace KvStore.Simulation.CommandLine;
 /// <summary>Runs seeds one after the other until enough are done or one fails.</summary>
 internal sealed class Explorer(TextWriter output)
 {
-    /// <summary>Every so many runs one is done twice, and the traces must be the same.</summary>
+    /// <summary>One in this many runs is repeated, and both traces must be equal.</summary>
     private const int TwiceEvery = 100;
 
     public SimulationVerdict Run(ulong from, Limits limits, SimulationOptions options)
@@ -29,7 +29,7 @@ internal sealed class Explorer(TextWriter output)
         return verdict;
     }
 
-    /// <summary>Null when two runs of a seed were the same.</summary>
+    /// <summary>Returns null if the two runs of a seed were identical.</summary>
     public static string? Difference(SimulationOutcome one, SimulationOutcome other)
     {
         if (one.TraceHash == other.TraceHash && one.Verdict == other.Verdict) return null;
@@ -42,9 +42,7 @@ internal sealed class Explorer(TextWriter output)
     }
 }
 
-/// <summary>
-/// When enough was done: after so many seeds, so much real time, or so much simulated time; null: no limit.
-/// </summary>
+/// <summary>The limits on seeds, real time and simulated time that stop the exploration. Null means no limit.</summary>
 internal readonly record struct Limits(ulong? Runs, TimeSpan? Time, TimeSpan? Simulated)
 {
     /// <summary>The number of cross-group commits that is enough.</summary>

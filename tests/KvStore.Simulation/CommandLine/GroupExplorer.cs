@@ -2,7 +2,7 @@ using KvStore.Simulation.Consensus;
 
 namespace KvStore.Simulation.CommandLine;
 
-/// <summary>Runs seeds of one kind of Raft group alone until enough are done or one fails.</summary>
+/// <summary>Runs seeds of one kind of standalone Raft group until a limit is reached or a seed fails.</summary>
 internal sealed class GroupExplorer(TextWriter output)
 {
     public SimulationVerdict Run(string kind, ulong from, ulong runs)

@@ -8,7 +8,9 @@ using KvStore.Simulation.Workloads;
 
 namespace KvStore.Simulation.CommandLine;
 
-/// <summary>The program: 0 passed, 1 wrong, 2 stuck, 64 wrong usage.</summary>
+/// <summary>
+/// The command line. The exit code is 0 for a pass, 1 for a violation, 2 for a stuck cluster and 64 for a usage error.
+/// </summary>
 internal static class SimulateCommand
 {
     private const int UsageError = 64;

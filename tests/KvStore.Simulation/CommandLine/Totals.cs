@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace KvStore.Simulation.CommandLine;
 
-/// <summary>What all runs of one call did together.</summary>
+/// <summary>The sums over all runs of one invocation.</summary>
 internal sealed class Totals
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();

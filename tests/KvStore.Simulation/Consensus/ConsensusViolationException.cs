@@ -1,11 +1,11 @@
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// What the checks of a simulated group throw: seen from outside, not by an assertion of the product.
+/// A violation that a check of a simulated group has found, as opposed to an assertion of the product.
 /// </summary>
 internal sealed class ConsensusViolationException(string message) : Exception(message);
 
-/// <summary>The group stood still though all was well again.</summary>
+/// <summary>The group made no progress after all faults had ended.</summary>
 internal sealed class NoProgressException(string message) : Exception(message);
 
 internal static class Check

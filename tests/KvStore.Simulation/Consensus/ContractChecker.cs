@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// What each replica promises at every moment, checked from outside: no message leaves that speaks for something which
-/// is not durable, no leader without its votes, nothing committed without its quorum, one configuration at each index,
-/// no leader that is cut off or whose disk stands still, limits that hold.
+/// Checks each replica's contract after every step. No message depends on state that is not durable, every leader has
+/// its votes, every commit has its quorum, and each index has one configuration. An isolated leader or one with a
+/// stalled disk steps down, and all limits hold.
 /// </summary>
 internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedReplica> replicas)
 {

@@ -3,16 +3,16 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// One seed of one Raft group alone, with changes of members and limits of a few hundred bytes: hundreds of elections
-/// in the time of one run of a whole cluster.
+/// Runs one seed of a standalone Raft group, with membership changes and limits of a few hundred bytes. It has hundreds
+/// of elections in the time that one run of a whole cluster takes.
 /// </summary>
 internal static class GroupRun
 {
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="ConsensusViolationException">A check found a broken promise.</exception>
-    /// <exception cref="NoProgressException">The healed group stood still.</exception>
-    /// <exception cref="InvariantViolationException">The product's own assertion.</exception>
+    /// <exception cref="ConsensusViolationException">A check found a violation.</exception> <exception
+    /// cref="NoProgressException">The healed group made no progress.</exception> <exception
+    /// cref="InvariantViolationException">An assertion of the product failed.</exception>
     public static RandomCluster Run(string kind, int seed)
     {
         var cluster = new RandomCluster(seed, RandomFaults.Kinds[kind]);
@@ -22,7 +22,7 @@ internal static class GroupRun
         return cluster;
     }
 
-    /// <summary>Null when nothing was wrong; else what found it and what it is.</summary>
+    /// <summary>Returns the failed check and its message, or null if the seed passed.</summary>
     public static (SimulationVerdict Verdict, string Check, string Message)? Find(string kind, int seed)
     {
         try

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// Checks over time, with generous bounds: a leader that nobody answers or whose disk stands still gives up, and a
-/// replica that hears nobody does not raise its term. Time in which the process stood still does not count against it.
+/// Checks with generous time limits that a leader without responses or with a stalled disk steps down, and that an
+/// isolated replica does not raise its term. Time during which the process was paused is not counted.
 /// </summary>
 internal sealed class LeaderWatch
 {

@@ -79,8 +79,8 @@ internal sealed class RandomCluster
     }
 
     /// <summary>
-    /// All faults end, for all or for a majority; then a new entry must be committed and applied by every voter that
-    /// lives within ten seconds.
+    /// Ends all faults, on all replicas or on a majority. Every live voter must then commit and apply a new entry
+    /// within ten seconds.
     /// </summary>
     public void HealAndRequireProgress()
     {
@@ -120,8 +120,8 @@ internal sealed class RandomCluster
     }
 
     /// <summary>
-    /// The leader crashes for good, as soon as there is one. Gives how long it takes until another replica leads; what
-    /// the network and the disks do stays as it is.
+    /// Waits for a leader, crashes it permanently, and returns the time until another replica leads. The faults of the
+    /// network and the disks continue.
     /// </summary>
     public TimeSpan KillLeader()
     {
@@ -352,7 +352,9 @@ internal sealed class RandomCluster
         Observe(replica);
     }
 
-    /// <summary>A lease, even of a paused replica, is never in force when another replica committed more.</summary>
+    /// <summary>
+    /// Checks that no lease is valid, even on a paused replica, while another replica has a higher commit index.
+    /// </summary>
     private void CheckLeases()
     {
         foreach (var (id, replica) in _replicas)

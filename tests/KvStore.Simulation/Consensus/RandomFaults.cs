@@ -1,9 +1,6 @@
 namespace KvStore.Simulation.Consensus;
 
-/// <summary>
-/// What a random run does to a group: how likely each fault is, per step and replica or per message, and how the group
-/// is set up.
-/// </summary>
+/// <summary>The setup of a random run, and the probability of each fault per step and replica or per message.</summary>
 internal sealed record RandomFaults
 {
     public int Voters { get; init; } = 3;
@@ -27,7 +24,7 @@ internal sealed record RandomFaults
     public double Compact { get; init; } = 0.01;
     public double Transfer { get; init; } = 0.002;
     public double SyncPerStep { get; init; } = 0.5;
-    /// <summary>A disk stands still: nothing becomes durable.</summary>
+    /// <summary>A disk stalls, so that no write becomes durable.</summary>
     public double Stall { get; init; }
     public TimeSpan StallMax { get; init; } = TimeSpan.FromSeconds(5);
     public double Partition { get; init; } = 0.01;
@@ -46,10 +43,10 @@ internal sealed record RandomFaults
     public double ChangeMembers { get; init; }
     /// <summary>A replica that has just won an election changes the members at once.</summary>
     public double ChangeAtElection { get; init; }
-    /// <summary>One step a change, so that no joint configuration is needed.</summary>
+    /// <summary>Each change has one step, so that no joint configuration is needed.</summary>
     public bool SimpleChanges { get; init; }
 
-    /// <summary>At the end only a majority comes back to life, instead of all.</summary>
+    /// <summary>Only a majority is restarted at the end.</summary>
     public bool HealMajorityOnly { get; init; }
 
     public RandomFaults Ended => this with
@@ -59,7 +56,7 @@ internal sealed record RandomFaults
         SyncPerStep = Math.Max(SyncPerStep, 0.2),
     };
 
-    /// <summary>The kinds of runs. Each tempts another part of the algorithm.</summary>
+    /// <summary>The kinds of runs. Each stresses a different part of the algorithm.</summary>
     public static IReadOnlyDictionary<string, RandomFaults> Kinds { get; } =
         new SortedDictionary<string, RandomFaults>(StringComparer.Ordinal)
     {

@@ -23,14 +23,12 @@ internal sealed class SimulatedReplica
     public ReplicaId Id => _options.Self;
     public RaftNode Node { get; private set; }
     public bool IsUp { get; private set; } = true;
-    /// <summary>By its own clock.</summary>
+    /// <summary>The start time by the replica's own clock.</summary>
     public MonotonicTime StartedAt { get; private set; }
     public MemoryLog Disk { get; } = new();
     public HardState DurableState => _durableState;
 
-    /// <summary>
-    /// Everything that was ever applied here, in order, over restarts (the log up to the last applied entry).
-    /// </summary>
+    /// <summary>All entries that this replica has applied, in order and across restarts.</summary>
     public List<Entry> Applied { get; } = [];
     public LogIndex AppliedIndex { get; private set; }
     public List<ReadState> ReadStates { get; } = [];
@@ -40,7 +38,9 @@ internal sealed class SimulatedReplica
     public bool HasInstalledSnapshot { get; private set; }
     public RaftOptions Options => _options;
 
-    /// <summary>Takes a Ready: what may leave at once leaves, the rest waits for <see cref="Sync"/>.</summary>
+    /// <summary>
+    /// Processes a Ready. Messages that need no durability are sent at once, and the rest wait for <see cref="Sync"/>.
+    /// </summary>
     public Ready Take(Action<RaftMessage> send, MonotonicTime now)
     {
         var ready = Node.TakeReady();
@@ -66,7 +66,9 @@ internal sealed class SimulatedReplica
         ready.InstalledSnapshot is { } snapshot && snapshot.Index > AppliedIndex
             ? snapshot.Index.Value : AppliedIndex.Value;
 
-    /// <summary>Makes the oldest batch durable and sends what waited for that. False when there is none.</summary>
+    /// <summary>
+    /// Makes the oldest batch durable and sends the messages that waited for it. Returns false if there is no batch.
+    /// </summary>
     public bool Sync(Action<RaftMessage> send, MonotonicTime now)
     {
         if (!_unsynced.TryDequeue(out var ready)) return false;
@@ -86,7 +88,7 @@ internal sealed class SimulatedReplica
         return true;
     }
 
-    /// <summary>Loses what is not synced and what is not applied from a durable log.</summary>
+    /// <summary>Discards unsynced writes, and applied state that the durable log does not cover.</summary>
     public void Crash()
     {
         _unsynced.Clear();
@@ -117,7 +119,7 @@ internal sealed class SimulatedReplica
         Disk.Compact(index);
     }
 
-    /// <summary>What the host of the leader streams: everything applied here.</summary>
+    /// <summary>The snapshot that a leader sends, which contains all applied entries.</summary>
     public RaftMessage SnapshotFor(ReplicaId to) => new()
     {
         Kind = MessageKind.InstallSnapshot,

@@ -156,7 +156,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
             if (status is not (CommandStatus.Fenced or CommandStatus.LeaseNotFound or CommandStatus.ResourceExhausted))
                 Run.Findings.Report("answers",
                     $"{command} was answered with {status}: {outcome.Result.DescribeRefusal()}");
-            // A full table says nothing about an earlier attempt.
+            // A full session table does not reveal whether an earlier attempt was applied.
             outcome = new(status == CommandStatus.ResourceExhausted ? WriteKnowledge.Unknown : WriteKnowledge.Failed,
                 outcome.Result);
         }

@@ -3,8 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// For a while the whole network loses, repeats, reorders, delays, and brings what is long out of date, each by chance
-/// or not at all; requests of clients get lost, too.
+/// For a while, the whole network may lose, duplicate, reorder and delay frames, and deliver very old ones. Each effect
+/// is selected at random. Client requests are lost too.
 /// </summary>
 internal sealed class BadWeather : IFault
 {

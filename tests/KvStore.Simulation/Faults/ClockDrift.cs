@@ -3,8 +3,7 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A clock goes faster or slower. Two clocks within the bound differ by no more than the drift that the leader lease
-/// allows for.
+/// A clock runs fast or slow. Two clocks within the bound differ by at most the drift that the leader lease tolerates.
 /// </summary>
 internal sealed class ClockDrift : IFault
 {

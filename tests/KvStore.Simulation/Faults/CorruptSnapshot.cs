@@ -3,7 +3,7 @@ using KvStore.Node.Peer;
 
 namespace KvStore.Simulation.Faults;
 
-/// <summary>Bits flip in the chunks of snapshots on their way.</summary>
+/// <summary>Flips bits in snapshot chunks in transit.</summary>
 internal sealed class CorruptSnapshot : IFault
 {
     public string Name => "corrupt-snapshot";

@@ -1,8 +1,7 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The machine loses power at one of its next disk operations, whatever it does just then: also in the middle of a
-/// checkpoint, or of a recovery.
+/// The machine loses power at one of its next disk operations, which may be part of a checkpoint or a recovery.
 /// </summary>
 internal sealed class CrashAtDiskOperation : IFault
 {
@@ -13,7 +12,7 @@ internal sealed class CrashAtDiskOperation : IFault
     {
         if (!scene.MayTakeDown()) return null;
         var node = scene.AnyNode();
-        // The machine notices by itself and cuts its power; see Machines.
+        // Machines notices the stopped disk and cuts the power.
         node.Disk.StopAtOperation = node.Disk.OperationCount + 1 + scene.Random.Next(60);
         return () => scene.Run.Machines.Start(node);
     }

@@ -7,13 +7,12 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The disk of a leader runs full while a crowd writes: many writes wait for room in the log in the moment in which
-/// there is none left. Each of them is to be answered.
+/// A leader's disk fills up while many writes wait for space in the log. Each of them must be answered.
 /// </summary>
 internal sealed class CrowdAtFullDisk : IFault
 {
     private const int Writers = 48;
-    /// <summary>Less than the reserve at which the node refuses writes, and enough for what is under way.</summary>
+    /// <summary>Less than the reserve at which the node refuses writes, but enough for the writes in flight.</summary>
     private const long RoomMin = 256 << 10, RoomMax = 1000 << 10;
     private static readonly TimeSpan Rush = TimeSpan.FromMilliseconds(12), WriteTime = TimeSpan.FromSeconds(1);
 

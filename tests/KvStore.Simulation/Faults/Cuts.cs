@@ -3,7 +3,7 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Faults;
 
-/// <summary>The links that one fault has cut, to mend just them.</summary>
+/// <summary>The links that one fault has cut, so that it restores only those.</summary>
 internal sealed class Cuts(VirtualNetwork network)
 {
     private readonly List<(NodeId From, NodeId To)> _cut = [];

@@ -6,15 +6,17 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A bit flips on the disk of a node that is down: in a batch of the WAL that others follow, or in the vote record. In
-/// the WAL, and in both copies of a vote, it cannot be made good: the node has to refuse to start, and stays down for
-/// the rest of the run. One copy of a vote is enough to go on. At most one node of a run is damaged.
+/// Flips a bit on the disk of a stopped node, in a WAL batch that others follow or in the vote record. One intact copy
+/// of the vote is enough to start. With a corrupt WAL or two corrupt copies, the node must refuse to start, and stays
+/// down for the rest of the run. At most one node per run is corrupted.
 /// </summary>
 internal sealed class CorruptFile : IFault
 {
     private const int BlockBytes = 4096, HeaderBytes = 64;
     private const uint BatchMagic = 0x4257564B;
-    /// <summary>The newest batches may be cut as a torn tail; what so many others follow may not.</summary>
+    /// <summary>
+    /// Recovery may discard the newest batches as a torn tail, but not a batch that this many others follow.
+    /// </summary>
     private const ulong BatchesBehind = 4;
 
     public string Name => "damage";

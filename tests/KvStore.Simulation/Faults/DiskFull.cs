@@ -2,7 +2,7 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Faults;
 
-/// <summary>Almost no room is left on a disk: writes are refused, reads go on, until there is room again.</summary>
+/// <summary>A disk is almost full. Writes are refused and reads continue until space is available again.</summary>
 internal sealed class DiskFull(string name = "disk-full", int roomMax = 3 << 20) : IFault
 {
     public string Name => name;

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// fdatasync fails, once or until the fault is over. The node has to stop by itself; then the process is started again,
-/// or the machine loses power first.
+/// Makes fdatasync fail, once or until the fault ends. The node must stop by itself. It is then restarted, sometimes
+/// after a power cut.
 /// </summary>
 internal sealed class FailingSync : IFault
 {

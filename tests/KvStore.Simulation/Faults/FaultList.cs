@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>All kinds of faults. A new one is a file and a line here.</summary>
+/// <summary>All kinds of faults. To add one, write its class and list it here.</summary>
 internal static class FaultList
 {
     public static IReadOnlyList<IFault> All { get; } =

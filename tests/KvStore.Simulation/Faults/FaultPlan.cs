@@ -3,8 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// What is to go wrong when, made from the seed before the run begins. Each seed has its own selection of kinds (swarm
-/// testing), so that faults which hide each other are also seen alone.
+/// The schedule of faults, which is derived from the seed before the run. Each seed selects its own kinds (swarm
+/// testing), so that faults which mask each other also occur alone.
 /// </summary>
 internal sealed class FaultPlan
 {
@@ -34,7 +34,7 @@ internal sealed class FaultPlan
         ?? throw new UsageException($"'{name}' is not a fault. Expected one of "
             + string.Join(", ", FaultList.Nameable.Select(kind => kind.Name)));
 
-    /// <summary>Each kind is in or out by its name, so that a new kind changes as few seeds as can be.</summary>
+    /// <summary>Each kind is selected by its name, so that a new kind changes as few seeds as possible.</summary>
     private static List<IFault> Selection(ulong seed)
     {
         var chosen = FaultList.All.Where(kind => VirtualRandom.Stream(seed, kind.Name).Chance(55)).ToList();

@@ -5,24 +5,25 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Where and by which chance one fault happens. Its chance is its own, so that leaving out another fault does not
-/// change it.
+/// The context of one fault. It has its own random stream, so that omitting another fault does not change it.
 /// </summary>
 internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSpan time)
 {
-    /// <summary>For faults that are over at once.</summary>
+    /// <summary>The ending action of a fault that has no duration.</summary>
     public static readonly Action Over = static () => { };
 
     public SimulationRun Run => run;
     public VirtualCluster Cluster => run.Cluster;
     public VirtualRandom Random => random;
 
-    /// <summary>How long it is to last.</summary>
+    /// <summary>The planned duration of the fault.</summary>
     public TimeSpan Time => time;
 
     public VirtualNode AnyNode() => random.Pick(run.Cluster.Nodes);
 
-    /// <summary>A node that runs, the leader of some group in half the cases; null when none does.</summary>
+    /// <summary>
+    /// Picks a running node, which leads a group in half of the cases. Returns null if no node is running.
+    /// </summary>
     public VirtualNode? RunningNode()
     {
         var up = run.Cluster.Nodes.Where(node => node.IsUp).ToList();
@@ -40,7 +41,9 @@ internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSp
         return run.Cluster.LeaderOf(group);
     }
 
-    /// <summary>Whether one more node may go down now: a minority at any time, and now and then more.</summary>
+    /// <summary>
+    /// Whether another node may be stopped now. A minority may always be down, and occasionally more.
+    /// </summary>
     public bool MayTakeDown()
     {
         var down = run.Cluster.Nodes.Count(node => !node.IsUp || node.IsFrozen);

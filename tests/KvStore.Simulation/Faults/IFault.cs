@@ -1,20 +1,20 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>A kind of thing that goes wrong. One file each; <see cref="FaultList"/> names them.</summary>
+/// <summary>A kind of fault. <see cref="FaultList"/> lists all of them.</summary>
 internal interface IFault
 {
-    /// <summary>As in the trace and on the command line.</summary>
+    /// <summary>The name in the trace and on the command line.</summary>
     string Name { get; }
 
-    /// <summary>How often it comes up beside the others.</summary>
+    /// <summary>The frequency relative to other faults.</summary>
     int Weight { get; }
 
-    /// <summary>The plan never gives it less time than this.</summary>
+    /// <summary>The shortest duration that the plan gives this fault.</summary>
     TimeSpan TimeMin => TimeSpan.Zero;
 
     /// <summary>
-    /// Makes it happen. Returns what ends it after the scene's time, which may be nothing; null when it cannot happen
-    /// now, and then nothing was changed.
+    /// Injects the fault, and returns the action that ends it. Returns null, without any effect, if the fault is not
+    /// possible now.
     /// </summary>
     Action? Begin(FaultScene scene);
 }

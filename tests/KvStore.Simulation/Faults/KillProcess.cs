@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// kill -9: the process ends, what it wrote stays. It comes back after a while. Meanwhile, bits flip in some files of
-/// its stored indexes, which the start must repair without any other effect.
+/// Kills the process, which keeps its written data, and restarts it after a while. Meanwhile bits flip in some of its
+/// stored index files, which the start must repair without any other effect.
 /// </summary>
 internal sealed class KillProcess : IFault
 {

@@ -5,9 +5,9 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A node is stopped in good order and started again; with bit flips, bits of its files turn around meanwhile. After an
-/// orderly stop everything is protected: each flip has to be noticed, and repaired, or the node or the replica has to
-/// refuse to serve. Only one node of a run is damaged, and it counts as lost from then on.
+/// Stops a node gracefully and restarts it, optionally with bit flips in its files. After a graceful stop, every flip
+/// must be detected: it is repaired, or the node or the replica refuses to serve. At most one node per run is
+/// corrupted, and it counts as lost from then on.
 /// </summary>
 internal sealed class OrderlyStop(bool flipsBits) : IFault
 {
@@ -37,12 +37,12 @@ internal sealed class OrderlyStop(bool flipsBits) : IFault
             scene.Cluster.Trace.Line(() => $"node {node.Id} could not stop in good order: {ended.Message}");
         }
         if (life.HasEnded) return;
-        // The power may have gone in the last disk operations of the stop, after which nothing fails any more.
+        // The power may have failed during the last disk operations of the stop, without the node noticing.
         var isSealed = node.Node.Failure is null && !node.Disk.IsStopped;
         if (isSealed) node.Stopped();
         else node.Kill();
         if (flipsBits && isSealed && scene.Run.Machines.MayCorrupt(node)) Flip(scene, node);
-        // Its end has passed already if the stop took longer than the fault was to last.
+        // The fault's planned end has already passed if the stop took longer than its duration.
         scene.Cluster.Clock.After(scene.Time, () => scene.Run.Machines.Start(node));
     }
 

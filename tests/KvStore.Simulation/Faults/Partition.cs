@@ -3,8 +3,7 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The nodes fall into two parts. With a bridge one node still sees both, so that there are two majorities that overlap
-/// in it.
+/// Splits the nodes into two partitions. With a bridge, one node reaches both, so that two majorities overlap in it.
 /// </summary>
 internal sealed class Partition(bool hasBridge) : IFault
 {

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// SIGSTOP in the middle of something: before one of the node's next looks at its clock, disk operations or sends. So
-/// also between the two checks of a lease read.
+/// Pauses the process within a turn, before one of its next clock readings, disk operations or sends. The pause can
+/// fall between the two checks of a lease read.
 /// </summary>
 internal sealed class PauseInside : IFault
 {

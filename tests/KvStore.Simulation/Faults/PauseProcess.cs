@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>SIGSTOP and SIGCONT between two turns of the workers. The clock goes on.</summary>
+/// <summary>Pauses the process between two turns of its workers, as SIGSTOP does. Its clock keeps running.</summary>
 internal sealed class PauseProcess : IFault
 {
     public string Name => "pause";

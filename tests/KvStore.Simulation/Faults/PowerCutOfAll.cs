@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>All machines lose power in the same moment, and come back one after the other.</summary>
+/// <summary>All machines lose power at the same time, and restart one after the other.</summary>
 internal sealed class PowerCutOfAll : IFault
 {
     public string Name => "power-all";
@@ -8,7 +8,7 @@ internal sealed class PowerCutOfAll : IFault
 
     public Action? Begin(FaultScene scene)
     {
-        // Those alone come back: another one may have been wiped, and stays away.
+        // Only these nodes restart. A node that is already down may have been wiped, and must stay down.
         var cut = scene.Cluster.Nodes.Where(node => node.IsUp).ToArray();
         foreach (var node in cut) scene.Run.Machines.CutPower(node);
         return () =>

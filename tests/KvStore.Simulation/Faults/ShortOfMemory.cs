@@ -2,7 +2,7 @@ using KvStore.Node.Memory;
 
 namespace KvStore.Simulation.Faults;
 
-/// <summary>A node is at one of the levels above normal, until the fault ends or the node restarts.</summary>
+/// <summary>A node is under memory pressure until the fault ends or the node restarts.</summary>
 internal sealed class ShortOfMemory : IFault
 {
     public string Name => "memory";

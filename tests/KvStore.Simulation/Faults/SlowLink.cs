@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// One link delays everything by up to 300 ms, and now and then by so much that answers come after the question was
-/// asked again.
+/// One link delays all frames by up to 300 ms, and occasionally so long that a response arrives after its request was
+/// retried.
 /// </summary>
 internal sealed class SlowLink : IFault
 {

@@ -4,8 +4,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The disk of a node is lost and it comes back empty under its old name: with its votes gone the others must not take
-/// it for the one that they knew. It then stays down.
+/// A node loses its disk and restarts empty under its old name. The other nodes must refuse it, because it has lost its
+/// votes. It then stays down.
 /// </summary>
 internal sealed class WipedNode : IFault
 {
@@ -36,7 +36,7 @@ internal sealed class WipedNode : IFault
         return FaultScene.Over;
     }
 
-    /// <summary>What a node says to the first words of another; null when it ended over them.</summary>
+    /// <summary>Whether a node accepts another node's handshake. Returns null if the handshake made it stop.</summary>
     private static bool? Welcomes(VirtualNode node, VirtualNode other, NodeIdentity identity)
     {
         try

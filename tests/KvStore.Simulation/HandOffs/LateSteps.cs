@@ -9,8 +9,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// Proposes what a leader would propose that has stalled with an old map: the steps of a hand-off that has ended, and
-/// the creation of a range that has left its group.
+/// Makes the proposals of a leader that has stalled with an old map: the steps of a finished hand-off, and the creation
+/// of a range that has left its group.
 /// </summary>
 internal sealed class LateSteps(SimulationRun run)
 {

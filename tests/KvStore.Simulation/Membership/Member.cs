@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Simulation.Membership;
 
 /// <summary>
-/// One replica: the product's core and WAL with a host of a few lines that carries out each Ready as its contract says:
-/// messages at once, the disk later and in order, what waits for the disk after it, and application as a hash over what
-/// was applied.
+/// One replica: the product's Raft core and WAL in a minimal host. The host sends messages at once, writes to the disk
+/// later and in order, and then sends the messages that depend on those writes. Its state machine is a hash of the
+/// applied entries.
 /// </summary>
 internal sealed class Member
 {
@@ -97,7 +97,7 @@ internal sealed class Member
         _raft = new RaftNode(_run.OptionsOf(Id, _random.Next()), start, Now);
     }
 
-    /// <summary>The power goes.</summary>
+    /// <summary>Cuts the power.</summary>
     public void Crash() => End(() => Disk.Crash(_random.Next()));
 
     public void Kill() => End(Disk.KillProcess);
@@ -239,7 +239,7 @@ internal sealed class Member
         }
         if (!_batch.IsEmpty) _wal!.Write(_batch);
         _batch.Clear();
-        // The log after it must be durable before anything before it is forgotten.
+        // The log after the checkpoint must be durable before the log before it is discarded.
         if (Raft.Commit < Applied || Applied < (_checkpoint?.Index ?? LogIndex.None) + EntriesBetweenCheckpoints)
             return;
         _checkpoint = new MemberCheckpoint(Applied, AppliedTerm, Raft.ConfigurationAt(Applied), _hash);
@@ -267,7 +267,9 @@ internal sealed class Member
         IsUp && Applied > LogIndex.None && Applied <= Raft.Commit && Applied >= Raft.FirstIndex.Previous
         ? new MemberCheckpoint(Applied, AppliedTerm, Raft.ConfigurationAt(Applied), _hash) : null;
 
-    /// <summary>The state machine is switched first, durably, then the core is told. False: it was not taken.</summary>
+    /// <summary>
+    /// Installs the snapshot durably and then notifies the core. Returns false if the snapshot was not accepted.
+    /// </summary>
     public bool Install(MemberCheckpoint snapshot, ReplicaId from, Term term)
     {
         if (!IsUp || IsStalled || snapshot.Index <= Applied) return false;

@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Membership;
 
 /// <summary>
-/// The state machine of the small simulation, a hash over all applied entries, as of an index; also what a snapshot
-/// carries.
+/// The state of the membership simulation at a log index, which is a hash of all applied entries. Snapshots carry it
+/// too.
 /// </summary>
 internal sealed record MemberCheckpoint(LogIndex Index, Term Term, Configuration Configuration, ulong Hash)
 {
@@ -14,7 +14,7 @@ internal sealed record MemberCheckpoint(LogIndex Index, Term Term, Configuration
     private const string Path = Directory + "/checkpoint";
     private const int HeaderBytes = 3 * sizeof(ulong);
 
-    /// <summary>Durable when it returns.</summary>
+    /// <summary>Writes the checkpoint and syncs it.</summary>
     public void Write(IFileSystem disk)
     {
         var configuration = Configuration.Encode();
@@ -34,7 +34,7 @@ internal sealed record MemberCheckpoint(LogIndex Index, Term Term, Configuration
         disk.SyncDirectory(Directory);
     }
 
-    /// <summary>Null when there is none yet.</summary>
+    /// <summary>Returns null if no checkpoint has been written yet.</summary>
     public static MemberCheckpoint? Read(IFileSystem disk)
     {
         if (!disk.FileExists(Path)) return null;

@@ -3,7 +3,7 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Membership;
 
-/// <summary>Changes of members and faults, planned by seed before the run.</summary>
+/// <summary>Membership changes and faults, planned from the seed before the run.</summary>
 internal sealed class MembershipNemesis
 {
     private const int MembersMax = 12;

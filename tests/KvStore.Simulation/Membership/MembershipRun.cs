@@ -6,10 +6,9 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Membership;
 
 /// <summary>
-/// A smaller simulation of one group: the product's Raft core and WAL alone, under changes of its members (learners,
-/// promotion, demotion, removal, replacement, joint configurations, explicit and implicit), leadership transfers,
-/// crashes at any disk operation, stalls, and a network that loses, repeats, reorders and parts. Then everybody is
-/// healed, and the members of the last configuration have to elect, commit and converge.
+/// A small simulation of one group with only the product's Raft core and WAL. It has every kind of membership change,
+/// leadership transfers, crashes at any disk operation, stalls, and a network that loses, duplicates, reorders and
+/// partitions. After healing, the members of the last configuration must elect a leader, commit and converge.
 /// </summary>
 internal sealed class MembershipRun
 {
@@ -66,7 +65,7 @@ internal sealed class MembershipRun
 
     public Member Find(ReplicaId id) => _members[id];
 
-    /// <summary>A replica that nobody knows yet, under an id that was never used.</summary>
+    /// <summary>Adds a replica with an unused id, which no configuration contains yet.</summary>
     public Member AddMember()
     {
         var id = new ReplicaId((ulong)_members.Count + 1);
@@ -112,7 +111,10 @@ internal sealed class MembershipRun
         }
     }
 
-    /// <summary>The snapshot goes its own way and takes its time; the leader hears of its end exactly once.</summary>
+    /// <summary>
+    /// The snapshot travels outside the network with its own delay, and the leader is notified of its outcome exactly
+    /// once.
+    /// </summary>
     public void SendSnapshot(Member leader, ReplicaId follower)
     {
         var (snapshot, term) = (leader.Snapshot(), leader.Raft.Term);
@@ -196,7 +198,8 @@ internal sealed class MembershipRun
     }
 
     /// <summary>
-    /// A leader has committed something new, the configuration is simple, and all its members have applied the same.
+    /// Whether a leader has committed a new entry, the configuration is not joint, and all members have applied the
+    /// same entries.
     /// </summary>
     private bool IsWhole(ref LogIndex proposed)
     {

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// What happens to the unsynced sectors of one file in one crash; drawn per file, so that whole losses and whole
-/// survivals are common too.
+/// The fate of one file's unsynced sectors in a crash. It is drawn per file, so that losing or keeping all of them is
+/// common too.
 /// </summary>
 internal enum CrashPattern { KeepAll, LoseAll, Mixed, Torn }
 

@@ -5,9 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// A piece of an in-memory file, with what its unsynced sectors held when they were last durable. What is known of a
-/// sector is a bit of a number, so that a write and a sync cost little more than the copy: simulation spends its disk
-/// time here.
+/// A part of an in-memory file, with the last durable content of its unsynced sectors. The state of the sectors is kept
+/// in bit masks, because writes and syncs are the simulator's most frequent disk operations.
 /// </summary>
 internal sealed class MemoryChunk
 {
@@ -17,7 +16,9 @@ internal sealed class MemoryChunk
 
     /// <summary>Empty until something is written.</summary>
     private byte[] _bytes = [];
-    /// <summary>A survivor has the same <see cref="_bytes"/>: who changes them first takes a copy.</summary>
+    /// <summary>
+    /// Whether a crash survivor shares <see cref="_bytes"/>, which must then be copied before a write.
+    /// </summary>
     private bool _isShared;
     /// <summary>Sectors that were written; all others are zeros, whatever <see cref="_bytes"/> has there.</summary>
     private uint _written;
@@ -27,7 +28,7 @@ internal sealed class MemoryChunk
     /// Dirty sectors that a failed sync dropped: as on Linux they read as written, and no later sync writes them.
     /// </summary>
     private uint _dropped;
-    /// <summary>What dirty sectors held when they were last durable; rented while there are such.</summary>
+    /// <summary>The last durable content of the dirty sectors. The array is rented while any sector is dirty.</summary>
     private byte[] _durable = [];
     /// <summary>Dirty sectors whose durable content is in <see cref="_durable"/>; the others were zeros.</summary>
     private uint _kept;
@@ -82,7 +83,7 @@ internal sealed class MemoryChunk
         }
     }
 
-    /// <summary>Before a change of these bytes.</summary>
+    /// <summary>Saves the durable content of these bytes. Call this before they change.</summary>
     public void RememberDurable(int offset, int count)
     {
         uint touched = SectorsOf(offset, count);
@@ -113,8 +114,8 @@ internal sealed class MemoryChunk
     public void DropDirty() => _dropped = _dirty;
 
     /// <summary>
-    /// What a power cut leaves: per dirty sector the new content, the old, or the new content's beginning before the
-    /// old one's rest.
+    /// Returns the chunk after a power cut. Each dirty sector has its new content, its old content, or a torn mix of
+    /// both.
     /// </summary>
     public MemoryChunk Survivor(ref CrashDice dice, CrashPattern pattern)
     {
@@ -138,7 +139,7 @@ internal sealed class MemoryChunk
         _isShared = false;
     }
 
-    /// <summary>A sector that will be written in part.</summary>
+    /// <summary>Zeroes a sector that is about to be partly written.</summary>
     private void BecomeZeros(int offset)
     {
         if ((_written & BitOf(offset)) != 0) return;

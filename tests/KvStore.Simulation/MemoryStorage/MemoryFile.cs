@@ -7,7 +7,7 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
     FileOpen mode) : IFile
 {
     private bool _closed;
-    /// <summary>It was allocated, and nobody has readied it.</summary>
+    /// <summary>Whether space was allocated and has not been prepared yet.</summary>
     private bool _isFresh;
 
     public string Path => path;
@@ -26,7 +26,9 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
         _isFresh = true;
     }
 
-    /// <summary>Of the zeros of a real disk only the sync is left: it takes its time, and can fail.</summary>
+    /// <summary>
+    /// A real disk writes zeros and syncs them. Only the sync is simulated, which takes time and can fail.
+    /// </summary>
     public void PrepareFreshSpace()
     {
         Sync();

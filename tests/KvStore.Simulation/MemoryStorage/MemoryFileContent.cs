@@ -74,7 +74,7 @@ internal sealed class MemoryFileContent
         Put(one, bit / 8);
     }
 
-    /// <summary>What a power cut leaves, sector by sector.</summary>
+    /// <summary>Returns the content after a power cut, which is decided sector by sector.</summary>
     public MemoryFileContent Survivor(ref CrashDice dice)
     {
         MemoryFileContent survivor = new() { Length = Length, _durableLength = Length };
@@ -101,7 +101,7 @@ internal sealed class MemoryFileContent
 
     private static int PlaceOf(long offset) => (int)(offset % MemoryChunk.Bytes);
 
-    /// <summary>How many of these bytes lie in the chunk of the first.</summary>
+    /// <summary>How many of these bytes lie in the same chunk as the first byte.</summary>
     private static int StepAt(long offset, long count) => (int)Math.Min(count, MemoryChunk.Bytes - PlaceOf(offset));
 
     private void Put(ReadOnlySpan<byte> data, long offset)

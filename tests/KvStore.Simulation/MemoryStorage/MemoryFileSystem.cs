@@ -4,9 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The file system of simulation: it can crash (unsynced sectors and names are kept, lost or torn, by seed), fail, fill
-/// up, flip bits and stall. The same calls and seeds give the same bytes. Calls are counted, so that a test can stop
-/// the world at each one in turn.
+/// The simulated file system. It can crash, fail, fill up, flip bits and stall. A crash keeps, loses or tears unsynced
+/// sectors and names according to a seed. Calls are counted, so that a test can stop the machine at each one in turn.
 /// </summary>
 public sealed class MemoryFileSystem : IFileSystem
 {
@@ -17,10 +16,10 @@ public sealed class MemoryFileSystem : IFileSystem
     private MemoryNames _names = new();
     private long _incarnation;
     private bool _stopped;
-    /// <summary>Of all files; null when it has to be counted again, because names have changed.</summary>
+    /// <summary>The total size of all files, or null if it must be recounted because names have changed.</summary>
     private long? _used;
 
-    /// <summary>Bytes that all files together may have.</summary>
+    /// <summary>The limit on the total size of all files.</summary>
     public long CapacityBytes { get; set; } = Unlimited;
 
     /// <summary>The calls so far that changed or synced something.</summary>
@@ -37,7 +36,7 @@ public sealed class MemoryFileSystem : IFileSystem
     /// </summary>
     public long StopAtOperation { get; set; }
 
-    /// <summary>It has come to <see cref="StopAtOperation"/>: nothing works until the next crash.</summary>
+    /// <summary>Whether <see cref="StopAtOperation"/> was reached. All calls then fail until the next crash.</summary>
     public bool IsStopped => _stopped;
 
     /// <summary>
@@ -47,8 +46,8 @@ public sealed class MemoryFileSystem : IFileSystem
     public bool FailSyncs { get; set; }
 
     /// <summary>
-    /// As <see cref="FailSyncs"/>, for the next sync of a file alone: the one after it succeeds, and what the failed
-    /// one should have written is not on the disk for all that.
+    /// Like <see cref="FailSyncs"/>, but only for the next sync of a file. The following sync succeeds without writing
+    /// the data of the failed one.
     /// </summary>
     public bool FailNextSync { get; set; }
 
@@ -58,7 +57,7 @@ public sealed class MemoryFileSystem : IFileSystem
     /// </summary>
     public Action<FileOperation>? BeforeOperation { get; set; }
 
-    /// <summary>Bytes that all files together have, allocated or written.</summary>
+    /// <summary>The total size of all files, allocated or written.</summary>
     public long UsedBytes
     {
         get { lock (_gate) return _used ??= _names.Files.Sum(file => file.Length); }
@@ -185,8 +184,8 @@ public sealed class MemoryFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// The power goes and comes back: what was unsynced is kept, lost or torn by <paramref name="seed"/>, open files
-    /// and locks are gone, injected faults are cleared.
+    /// Simulates a power cut. Unsynced data is kept, lost or torn according to <paramref name="seed"/>. Open files,
+    /// locks and injected faults are cleared.
     /// </summary>
     public void Crash(ulong seed)
     {
@@ -202,7 +201,9 @@ public sealed class MemoryFileSystem : IFileSystem
         }
     }
 
-    /// <summary>What a power cut at this moment would leave, as a file system of its own; this one goes on.</summary>
+    /// <summary>
+    /// Returns a separate file system with the state that a power cut would leave now. This one is unaffected.
+    /// </summary>
     public MemoryFileSystem CrashClone(ulong seed)
     {
         lock (_gate)
@@ -213,7 +214,7 @@ public sealed class MemoryFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// The process dies and the machine does not: all that was written stays readable, open files and locks are gone.
+    /// Simulates the death of the process. All written data stays readable, and open files and locks are cleared.
     /// </summary>
     public void KillProcess()
     {
@@ -226,7 +227,7 @@ public sealed class MemoryFileSystem : IFileSystem
         }
     }
 
-    /// <summary>Turns one bit of a file around, durably and unseen.</summary>
+    /// <summary>Flips one bit of a file, durably and silently.</summary>
     public void FlipBit(string path, long bit)
     {
         lock (_gate)
@@ -309,7 +310,7 @@ public sealed class MemoryFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// An open file that is no longer where it was opened may have been renamed, or deleted and take no room.
+    /// An open file that is no longer at its path was either renamed, or deleted and then uses no space.
     /// </summary>
     private void LengthChanged(MemoryFile file, long before)
     {

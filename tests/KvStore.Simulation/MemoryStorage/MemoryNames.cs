@@ -1,8 +1,7 @@
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The names of an in-memory file system: what processes see, and what a crash would leave of it while directories are
-/// unsynced.
+/// The directory tree of an in-memory file system, both as processes see it and as a crash would leave it.
 /// </summary>
 internal sealed class MemoryNames
 {
@@ -28,13 +27,12 @@ internal sealed class MemoryNames
         path is "/" or "." or "" || (_seen.TryGetValue(path, out MemoryFileContent? content) && content is null);
 
     /// <summary>
-    /// A directory is made durable with its parent; what was changed in the parent before is so, too. (A pending
-    /// deletion of the same name must not undo it later.)
+    /// Creates a directory and syncs its parent, so that a pending deletion of the same name cannot undo it later.
     /// </summary>
     public void AddDirectory(string path)
     {
         Sync(ParentOf(path));
-        // What was in an earlier directory of that name does not come back in this one.
+        // The files of an earlier directory with this name must not reappear.
         _pending.RemoveAll(change => (change.To ?? change.From!).StartsWith(path + "/", StringComparison.Ordinal));
         foreach (string earlier in Under(_durable, path).ToArray()) _durable.Remove(earlier);
         _seen[path] = null;
@@ -45,7 +43,7 @@ internal sealed class MemoryNames
 
     public void Delete(string path) => Make(new Change(path, null, null));
 
-    /// <summary>One change, also of a directory: what is in it goes along.</summary>
+    /// <summary>Renames a file, or a directory with its contents, as one atomic change.</summary>
     public void Rename(string from, string to) => Make(new Change(from, to, null));
 
     public IEnumerable<string> Children(string directory)
@@ -70,14 +68,14 @@ internal sealed class MemoryNames
                 continue;
             }
             Apply(_durable, change);
-            // What was changed in a directory before it got another name is still to come, under that name.
+            // Pending changes inside a renamed directory remain pending under its new name.
             if (change is { From: { } from, To: { } to })
                 for (int earlier = 0; earlier < kept; earlier++) _pending[earlier] = _pending[earlier].Moved(from, to);
         }
         _pending.RemoveRange(kept, _pending.Count - kept);
     }
 
-    /// <summary>Each unsynced change survives or not by the dice, those that then make no sense are dropped.</summary>
+    /// <summary>Keeps each unsynced change at random, and drops those that depend on a lost change.</summary>
     public MemoryNames Survivor(ref CrashDice dice)
     {
         SortedDictionary<string, MemoryFileContent?> left = new(_durable, StringComparer.Ordinal);
@@ -87,7 +85,7 @@ internal sealed class MemoryNames
         MemoryNames survivor = new();
         foreach ((string path, MemoryFileContent? content) in left)
         {
-            // A directory comes before what is in it; without it, its files are gone, too.
+            // A directory sorts before its contents, which are lost if the directory is.
             if (!survivor.IsDirectory(ParentOf(path))) continue;
             MemoryFileContent? copy = content?.Survivor(ref dice);
             survivor._seen[path] = copy;

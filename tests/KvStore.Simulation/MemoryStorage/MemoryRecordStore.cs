@@ -13,11 +13,11 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// Records in memory; a checkpoint appends what came since the last one to the file DATA-n and seals n, length and
-/// checksum together with the state in MANIFEST. Bytes beyond that length are of an unfinished checkpoint and are cut
-/// off. After reclaim a checkpoint begins DATA-(n+1), and the old one is deleted behind it. The stored index
-/// is the product's own, with a fixed number of records as a page and a generation as a file. With compression,
-/// <see cref="CompressibleDataFiles"/> replace the file DATA-n.
+/// An in-memory record store. A checkpoint appends the new records to the file DATA-n, and stores n, the length, a
+/// checksum and the state in MANIFEST. Bytes beyond that length belong to an unfinished checkpoint and are truncated.
+/// After reclamation, a checkpoint starts DATA-(n+1) and then deletes the old file. The stored index is the product's
+/// own, with a fixed number of records per page and one file per generation. With compression, <see
+/// cref="CompressibleDataFiles"/> replace DATA-n.
 /// </summary>
 internal sealed class MemoryRecordStore : IRecordStore
 {
@@ -37,8 +37,8 @@ internal sealed class MemoryRecordStore : IRecordStore
     /// <summary>In log order.</summary>
     private RecordTable _records = new();
     /// <summary>
-    /// How many of <see cref="_records"/> are in DATA; -1 when DATA has to be written anew because reclaim took records
-    /// out.
+    /// How many of <see cref="_records"/> are in DATA, or -1 if DATA must be rewritten because reclamation has removed
+    /// records.
     /// </summary>
     private int _stored;
     private int _steps;
@@ -138,7 +138,7 @@ internal sealed class MemoryRecordStore : IRecordStore
             }
             catch (DiskFullException full)
             {
-                // Not fatal: the old checkpoint is whole, the next one begins where it ended.
+                // This is not fatal, because the old checkpoint is intact and the next one continues from it.
                 failure = full;
             }
             catch (IOException e)
@@ -201,15 +201,15 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     private void Store(ReadOnlySpan<byte> state)
     {
-        // What the manifest names is never touched but behind its end: the old pair stays whole until the new manifest
-        // is there.
+        // The file that the manifest names is only appended to, so the old checkpoint stays valid until the new
+        // manifest is durable.
         var isAnew = _stored < 0;
         var (generation, from, bytes, checksum) = isAnew
             ? (_generation + 1, 0, 0L, 0u) : (_generation, _stored, _dataBytes, _dataChecksum);
         var files = _compression is null ? null : (isAnew ? null : _dataFiles) ?? OpenDataFiles(generation);
         byte[] written = [];
         var length = BytesFrom(from);
-        // Used again: the garbage collector takes its time over arrays of that size.
+        // The buffer is pooled, because arrays of this size are expensive to collect.
         var buffer = ArrayPool<byte>.Shared.Rent(length);
         try
         {

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The deterministic twin of FASTER for simulation: what was checkpointed survives a crash of the file system, later
-/// appends do not.
+/// A deterministic replacement for FASTER. Checkpointed records survive a crash of the file system, and later ones do
+/// not.
 /// </summary>
 public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget? index = null) : IRecordStoreFactory
 {

@@ -5,8 +5,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// Records by id, and in the order in which they came: one hash table over a list, so that the collector finds no
-/// object for a record but its bytes. Not thread-safe.
+/// Records by id and in insertion order. It is a hash table over a list, so that each record allocates only its bytes.
+/// It is not thread-safe.
 /// </summary>
 internal sealed class RecordTable
 {
@@ -14,7 +14,8 @@ internal sealed class RecordTable
 
     private readonly List<Slot> _slots = [];
     /// <summary>
-    /// The newest slot of each chain, counted from 1; 0: none. At least as many as there are records.
+    /// The newest slot of each chain, counted from 1, or 0 for an empty chain. There are at least as many chains as
+    /// records.
     /// </summary>
     private int[] _chains = new int[256];
 
@@ -22,7 +23,7 @@ internal sealed class RecordTable
     {
         public RecordId Id;
         public byte[] Record;
-        /// <summary>The one before it in its chain; 0: none.</summary>
+        /// <summary>The previous slot in the chain, or 0 for none.</summary>
         public int Next;
     }
 
@@ -32,7 +33,7 @@ internal sealed class RecordTable
 
     public byte[] RecordAt(int place) => _slots[place].Record;
 
-    /// <summary>Null when there is none of that id.</summary>
+    /// <summary>Returns null if no record has this id.</summary>
     public byte[]? Find(in RecordId id)
     {
         for (var at = _chains[ChainOf(id)]; at != 0;)

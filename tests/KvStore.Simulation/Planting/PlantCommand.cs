@@ -3,8 +3,7 @@ using System.Globalization;
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// <c>--plants</c> (search for all), <c>--plants NAME,NAME</c>: a table of which check found which planted bug, at
-/// which seed, after how long.
+/// Implements <c>--plants</c>, which prints for each planted bug the check that found it, the seed and the search time.
 /// </summary>
 internal static class PlantCommand
 {
@@ -29,8 +28,7 @@ internal static class PlantCommand
     }
 
     /// <summary>
-    /// A line of what <c>--plants</c> prints: number of its kind, name, what it does, world and seed, check, processor
-    /// time.
+    /// Formats one row: the bug's kind, name and description, the world and seed, the check, and the CPU time.
     /// </summary>
     public static string Row(PlantFinding found)
     {

@@ -1,5 +1,5 @@
 namespace KvStore.Simulation.Planting;
 
-/// <summary>What found a planted bug, where: a group alone of some kind, or a whole cluster ("cluster").</summary>
+/// <summary>The check that found a planted bug, and the world and seed in which it did.</summary>
 internal sealed record PlantFinding(PlantedBug Bug, string World, int Seed, string Check, string Message,
     TimeSpan Time);

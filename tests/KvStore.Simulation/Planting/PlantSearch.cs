@@ -4,14 +4,14 @@ using KvStore.Simulation.Consensus;
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// Looks for a planted bug seed after seed, in groups alone and in whole clusters by turns, or in clusters with the one
-/// workload that the bug names, until a check fails or the time is over. Time is processor time, so that it does not
-/// depend on what else the machine does.
+/// Tries seeds until a check finds a planted bug or the time limit is reached. It alternates between standalone groups
+/// and whole clusters, unless the bug names a workload. The limit is CPU time, so that other load on the machine does
+/// not affect it.
 /// </summary>
 internal static class PlantSearch
 {
     public const string Cluster = "cluster";
-    /// <summary>A whole cluster with more nodes than replicas a group, which move.</summary>
+    /// <summary>A whole cluster with more nodes than replicas per group, in which replicas move.</summary>
     public const string Moves = "moves";
     /// <summary>Before the name of a workload, this selects a cluster whose ranges move.</summary>
     private const string Moving = "moving-";
@@ -33,7 +33,7 @@ internal static class PlantSearch
         return null;
     }
 
-    /// <summary>One seed; null when it does not show the bug.</summary>
+    /// <summary>Runs one seed, and returns null if it does not reveal the bug.</summary>
     public static PlantFinding? Find(PlantedBug bug, string world, int seed)
     {
         var start = Environment.CpuUsage.TotalTime;
@@ -50,7 +50,7 @@ internal static class PlantSearch
         }
     }
 
-    /// <summary>One seed with the bugs that are in force, if any; null when nothing is wrong.</summary>
+    /// <summary>Runs one seed with the active bugs, if any. Returns null if the seed passes.</summary>
     public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed) =>
         RandomFaults.Kinds.ContainsKey(world)
             ? GroupRun.Find(world, seed) : FindInCluster(seed, world);

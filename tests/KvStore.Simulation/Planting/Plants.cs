@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// Which planted bugs are in force in this process. There are none to choose from but in a build of the copy that
-/// tests/KvStore.Planting makes: there the product has this class, with the list of them.
+/// The planted bugs that are active in this process. Bugs exist only in the copy of the sources that
+/// tests/KvStore.Planting makes, where the product contains this class and their list.
 /// </summary>
 public static class Plants
 {
@@ -15,7 +15,7 @@ public static class Plants
 
     public static bool Has(int number) => InForce[number];
 
-    /// <summary>Before the first node starts, or between the runs of a search.</summary>
+    /// <summary>Activates the bugs. Call this before the first node starts, or between the runs of a search.</summary>
     public static void Set(params IEnumerable<PlantedBug> bugs)
     {
         Array.Clear(InForce);

@@ -5,8 +5,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// What kind of cluster a seed gives: its size and its settings. Limits are small, so that checkpoints, snapshots and
-/// refusals happen in minutes.
+/// The size and settings of a seed's cluster. Limits are small, so that checkpoints, snapshots and refusals occur
+/// within minutes.
 /// </summary>
 internal sealed record ClusterShape
 {
@@ -15,7 +15,7 @@ internal sealed record ClusterShape
     public required bool ClocksKeepTheirBound { get; init; }
     public required Func<NodeOptions, NodeOptions> Configure { get; init; }
     public required int DataGroups { get; init; }
-    /// <summary>There are more nodes than replicas of a group, so that these can move.</summary>
+    /// <summary>Whether there are more nodes than replicas per group, so that replicas can move.</summary>
     public required bool HasSpareNodes { get; init; }
 
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed record ClusterShape
         var session = random.Chance(20) ? TimeSpan.FromSeconds(5 + random.Next(30)) : TimeSpan.FromMinutes(10);
         var history = random.Chance(50) ? TimeSpan.FromSeconds(5 + random.Next(60)) : TimeSpan.FromHours(1);
         var segment = 64 << (10 + random.Next(2));
-        // Less log than a follower misses in a short absence: many snapshots.
+        // The retained log is shorter than what a follower misses in a brief outage, which causes many snapshots.
         if (random.Chance(50)) lag = random.Between(2 << 10, 16 << 10);
         // With the smallest log writes wait for checkpoints all the time.
         var segments = seed % 16 == 0 ? 3L : 10L;

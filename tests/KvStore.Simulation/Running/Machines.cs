@@ -10,8 +10,8 @@ using KvStore.Storage.Wal;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// Starts and stops nodes, and decides whether a node that stopped by itself or does not start had a reason that a
-/// fault gave it. If it had none, that is a finding.
+/// Starts and stops nodes. It reports a violation if a node stops by itself or fails to start without a fault that
+/// explains it.
 /// </summary>
 internal sealed class Machines(SimulationRun run)
 {
@@ -19,28 +19,31 @@ internal sealed class Machines(SimulationRun run)
 
     private static readonly TimeSpan RestartAfter = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Nodes whose files were damaged by a fault: they may refuse to start for good, or stop.</summary>
+    /// <summary>Nodes whose files a fault has corrupted. They may stop, or permanently refuse to start.</summary>
     private readonly HashSet<NodeId> _corrupt = [];
 
     public VirtualNode? UnderRepair { get; private set; }
 
-    /// <summary>The last node that was to leave: nobody repairs it.</summary>
+    /// <summary>The node whose removal was requested last. It is not repaired.</summary>
     public VirtualNode? Leaving { get; set; }
 
     public void MarkCorrupt(VirtualNode node) => _corrupt.Add(node.Id);
 
-    /// <summary>Only one node a run, so that what is committed has whole copies elsewhere.</summary>
+    /// <summary>Permits one corrupt node per run, so that committed data has intact copies elsewhere.</summary>
     public bool MayCorrupt(VirtualNode node) =>
         IsCorrupt(node) || (_corrupt.Count == 0 && UnderRepair is null && HaveCopiesToSpare);
 
-    /// <summary>Each group would keep its quorum without one more disk.</summary>
+    /// <summary>Whether every group would keep its quorum after the loss of one more disk.</summary>
     public bool HaveCopiesToSpare => run.NewestMap() is { } map && map.Groups.All(group =>
         !group.Replicas.Concat(group.Wanted).Any(map.IsLost)
         && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
 
     public bool IsCorrupt(VirtualNode node) => _corrupt.Contains(node.Id);
 
-    /// <summary>The node is to lose copies, and to get others; false while copies are missing already.</summary>
+    /// <summary>
+    /// Reserves the node for the loss and replacement of its replicas. Returns false while replicas are already
+    /// missing.
+    /// </summary>
     public bool TryBeginRepair(VirtualNode node)
     {
         if (_corrupt.Count > 0 || node.HasDiskFault || node == Leaving || !HaveCopiesToSpare) return false;
@@ -64,8 +67,8 @@ internal sealed class Machines(SimulationRun run)
         try
         {
             node.Start();
-            // The node takes a store that cannot be read for damage of that replica alone, and opens; but this machine
-            // is off.
+            // The node treats an unreadable store as the corruption of one replica and starts, although this machine
+            // has lost power.
             if (node.Disk.IsStopped) throw new MachineStoppedException();
             run.Cluster.Trace.Line(() => $"node {node.Id} starts");
             CheckReplicas(node);

@@ -3,7 +3,7 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Running;
 
-/// <summary>Carries out a fault plan, and can end all of it at once.</summary>
+/// <summary>Carries out a fault plan, and can end all active faults at once.</summary>
 internal sealed class Nemesis(SimulationRun run, FaultPlan plan)
 {
     private readonly List<(PlannedFault Fault, Action End)> _active = [];

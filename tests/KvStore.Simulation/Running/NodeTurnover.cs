@@ -4,10 +4,13 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Simulation.Running;
 
-/// <summary>Nodes join and leave, founders too, whatever else happens at that moment.</summary>
+/// <summary>Adds and removes nodes, including initial members, during all other faults.</summary>
 internal sealed class NodeTurnover(SimulationRun run)
 {
-    /// <summary>Three replicas find places beside a damaged node; the meta group gets more nodes than voters.</summary>
+    /// <summary>
+    /// Four nodes leave room for three replicas beside a corrupt node. With six, the meta group has more nodes than
+    /// voters.
+    /// </summary>
     private const int NodesMin = 4, NodesMax = 6;
 
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(10), LingerMax = TimeSpan.FromSeconds(3);
@@ -53,7 +56,10 @@ internal sealed class NodeTurnover(SimulationRun run)
         if (Corrupt is { } dead) await RemoveAsync(dead);
     }
 
-    /// <summary>Its replicas may need the nodes that somebody has drained, and a dead node has to go first.</summary>
+    /// <summary>
+    /// Returns a change that the removal needs first: reactivating a drained node for its replicas, or removing a dead
+    /// node.
+    /// </summary>
     private ChangeClusterMap? MakeWayFor(VirtualNode leaving)
     {
         foreach (var node in run.Operator.Map.Nodes.OrderBy(Wanted))

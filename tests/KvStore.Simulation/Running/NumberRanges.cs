@@ -21,7 +21,7 @@ internal static class NumberRanges
         return string.Join(',', parts);
     }
 
-    /// <summary>Null when the text is no such set.</summary>
+    /// <summary>Returns null if the text is not a valid set.</summary>
     public static IReadOnlySet<int>? Parse(string text)
     {
         var numbers = new HashSet<int>();

@@ -8,7 +8,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Simulation.Running;
 
-/// <summary>Somebody who asks any node for a change of the map, again and again, until it has come about.</summary>
+/// <summary>
+/// A simulated operator, who retries a change of the cluster map at random nodes until it has taken effect.
+/// </summary>
 internal sealed class Operator(SimulationRun run)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(300);
@@ -16,12 +18,12 @@ internal sealed class Operator(SimulationRun run)
     private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "operator");
     private readonly List<string> _unfinished = [];
 
-    /// <summary>All of it has to come about when the faults are over.</summary>
+    /// <summary>The pending operations, all of which must finish after the faults.</summary>
     public IReadOnlyList<string> Unfinished => _unfinished;
 
     public ClusterMap Map => run.NewestMap()!;
 
-    /// <summary>Waits for some time; false when the faults are over.</summary>
+    /// <summary>Waits for a random time. Returns false once the faults are over.</summary>
     public async Task<bool> PauseAsync(TimeSpan most)
     {
         var end = run.Cluster.Clock.Now + _random.Between(Look, most);
@@ -55,7 +57,9 @@ internal sealed class Operator(SimulationRun run)
         if (!run.IsOver) run.Count("upgrades during faults");
     }
 
-    /// <summary>What the host does for <c>Join</c>: an empty directory gets a place, then its node starts.</summary>
+    /// <summary>
+    /// Joins as the server does: the empty directory receives a node identity, and then the node starts.
+    /// </summary>
     public async Task JoinAsync(VirtualNode node, Func<ByteString, ChangeClusterMap> askWith)
     {
         run.Cluster.TakeOutOfService(node);

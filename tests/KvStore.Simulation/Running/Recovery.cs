@@ -8,8 +8,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// The liveness phase: no more faults. First a majority is healed and has to elect, commit and converge; then everybody
-/// comes back and has to catch up.
+/// The liveness phase after the faults. A healed majority must elect leaders, commit and converge. All other nodes then
+/// restart and must catch up.
 /// </summary>
 internal sealed class Recovery(SimulationRun run)
 {
@@ -32,7 +32,7 @@ internal sealed class Recovery(SimulationRun run)
         foreach (var node in cluster.Nodes.Except(healed))
         {
             if (_random.Chance(50) && node.IsUp) run.Machines.CutPower(node);
-            // Also without power: the late end of a fault may start it again.
+            // A stopped node is isolated too, because the delayed end of a fault may restart it.
             cluster.Network.Isolate(node.Id, cluster.Nodes.Where(other => other != node).Select(other => other.Id));
         }
         WaitUntilWhole(healed);
@@ -59,7 +59,7 @@ internal sealed class Recovery(SimulationRun run)
     private List<VirtualNode> PickMajority()
     {
         var healthy = run.Cluster.Nodes.Where(node => !run.Machines.IsCorrupt(node)).ToList();
-        // Where replicas move, no map says for sure who the members are.
+        // While replicas move, no map gives the members with certainty.
         if (run.Shape.HasSpareNodes) return healthy;
         for (var i = healthy.Count - 1; i > 0; i--)
         {
@@ -81,7 +81,7 @@ internal sealed class Recovery(SimulationRun run)
     {
         WaitUntilReady(nodes);
         if (run.IsHalted) return;
-        // A replica on a damaged node is waited for, for good, unless there is another place for it.
+        // A replica on a corrupt node stays in its group forever unless another node can take it.
         if (nodes.Count == run.Cluster.Nodes.Count || run.Shape.HasSpareNodes)
             Wait(() => nodes.All(HasSettled), DescribeMembers);
         foreach (var range in run.Cluster.Map.Ranges.ToList()) Commit(range);
@@ -95,8 +95,7 @@ internal sealed class Recovery(SimulationRun run)
         string.Join(", ", replicas.Select(replica => $"{replica.Kind} {replica.Id} on {replica.Node}"));
 
     /// <summary>
-    /// The node has heard that no group's replicas are to change any more, and holds those that it is to have. Every
-    /// change has come to its end, or was taken back.
+    /// Whether the node's map has no pending replica change, and the node has all replicas that the map assigns to it.
     /// </summary>
     private bool HasSettled(VirtualNode node) =>
         node.IsUp && node.Node.Map is { } map
@@ -118,7 +117,7 @@ internal sealed class Recovery(SimulationRun run)
         () => string.Join("; ",
             nodes.Select(node => $"node {node.Id}: {(node.IsUp ? node.Node.NotReadyReason ?? "ready" : "down")}")));
 
-    /// <summary>A write to each range goes through at the first or a later attempt.</summary>
+    /// <summary>Retries a write to the range until it commits.</summary>
     private void Commit(RangeDescriptor range)
     {
         var done = false;
@@ -173,7 +172,9 @@ internal sealed class Recovery(SimulationRun run)
                 run.Findings.Report("state hash", $"node {node}, group {group}: {wrong}");
     }
 
-    /// <summary>Looked up each time: while a damaged node is waited for, replicas still move.</summary>
+    /// <summary>
+    /// The replicas are looked up each time, because they may still move during the wait for a corrupt node.
+    /// </summary>
     private List<(NodeId Node, ReplicaStatus Status)> ReplicasOf(GroupId id, List<VirtualNode> nodes)
     {
         var members = run.Cluster.Map.Find(id)!.Replicas.Select(replica => replica.Node).ToHashSet();
@@ -186,7 +187,7 @@ internal sealed class Recovery(SimulationRun run)
     }
 
     /// <summary>
-    /// The condition is looked at every few milliseconds: it costs more than what happens in between.
+    /// Polls the condition only every few milliseconds, because it costs more than the steps in between.
     /// </summary>
     public void Wait(Func<bool> condition, Func<string> state)
     {

@@ -7,8 +7,7 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// A node loses its disk or one replica, whatever moves at that moment. The next loss comes when this one is made good,
-/// which has to come about.
+/// Makes a node lose its disk or one replica, during any moves. Each loss must be repaired before the next one occurs.
 /// </summary>
 internal sealed class Repairs(SimulationRun run)
 {
@@ -31,7 +30,9 @@ internal sealed class Repairs(SimulationRun run)
         }
     }
 
-    /// <summary>A founder comes back at once with its old settings; any other node asks for its place first.</summary>
+    /// <summary>
+    /// An initial member restarts at once with its old settings. Any other node first requests a node identity.
+    /// </summary>
     private async Task ReplaceDiskAsync(VirtualNode node)
     {
         var isFounder = node.Configure is null;
@@ -50,7 +51,7 @@ internal sealed class Repairs(SimulationRun run)
         {
             if (!node.MayRun || !node.Node.Membership.AwaitsAdmission) return null;
             var (incarnation, place) = (node.Node.Identity.Incarnation, Map.Find(node.Id)!);
-            // The host passes the answer on, unless another founder was quicker to tell.
+            // The server forwards the response, unless another initial member has responded first.
             if (place.Incarnation.Span.SequenceEqual(incarnation.Span))
                 node.Node.Membership.ReplaceLostNode(place.LostReplica);
             return Replace(ByteString.CopyFrom(incarnation.Span));
@@ -60,7 +61,7 @@ internal sealed class Repairs(SimulationRun run)
             new() { ReplaceNode = new ReplaceNode { NodeId = node.Id.Value, Incarnation = incarnation } };
     }
 
-    /// <summary>By hand, or by itself because its store cannot be opened.</summary>
+    /// <summary>Reseeds a replica on request, or by making its store unreadable.</summary>
     private async Task ReseedAsync(VirtualNode node)
     {
         if (node.Node.Status().Replicas.ToList() is not { Count: > 0 } held) return;

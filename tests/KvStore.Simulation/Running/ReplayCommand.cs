@@ -3,7 +3,7 @@ using System.Text;
 
 namespace KvStore.Simulation.Running;
 
-/// <summary>What to type to see a run again.</summary>
+/// <summary>Builds the command line that reproduces a run.</summary>
 internal static class ReplayCommand
 {
     public static string Of(ulong seed, SimulationOptions options)

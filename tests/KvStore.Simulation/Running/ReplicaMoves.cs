@@ -8,9 +8,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// In clusters with more nodes than replicas a group, replicas move from node to node for as long as there are faults,
-/// at any moment of these: by themselves, and because somebody asks for it. Afterwards every move has to come to its
-/// end.
+/// Requests replica moves throughout the faults, in addition to the automatic ones, in clusters with spare nodes. Every
+/// move must finish after the faults.
 /// </summary>
 internal sealed class ReplicaMoves(SimulationRun run)
 {
@@ -45,7 +44,7 @@ internal sealed class ReplicaMoves(SimulationRun run)
         });
     }
 
-    /// <summary>Whatever state anything is in: the map refuses what cannot be.</summary>
+    /// <summary>Picks a change regardless of the current state. The map refuses impossible ones.</summary>
     private ChangeClusterMap Pick(ClusterMap map)
     {
         var node = _random.Pick(map.Nodes);
@@ -56,7 +55,7 @@ internal sealed class ReplicaMoves(SimulationRun run)
             < 76 => new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = node.Id.Value,
                 State = (uint)NodeState.Draining } },
             < 88 => new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = node.Id.Value } },
-            // Three, since a fault may take one of them for good.
+            // The meta group keeps three voters, because a fault may destroy one permanently.
             < 94 => new ChangeClusterMap { PickVoters = new PickVoters { Voters = { meta.Replicas.Select(
                 replica => replica.Id.Value).OrderBy(_ => _random.Next()).Take(3) } } },
             _ => new ChangeClusterMap { TakeMoveBack = TakeBack(map) },
@@ -68,11 +67,11 @@ internal sealed class ReplicaMoves(SimulationRun run)
         var group = GroupOf(map);
         var free = map.Nodes.Where(node => group.Replicas.All(replica => replica.Node != node.Id)).ToList();
         var to = free.Count == 0 || _random.Chance(10) ? _random.Pick(map.Nodes) : _random.Pick(free);
-        // The leader's own place is the hardest to give away.
+        // The leader's own replica is the hardest to move.
         var leader = run.Cluster.LeaderOf(group.Id)?.Id;
         var from = _random.Chance(40) && group.Replicas.FirstOrDefault(replica => replica.Node == leader) is { } led
             ? led : _random.Pick(group.Replicas);
-        // One more than configured goes again by itself.
+        // A surplus replica is removed again automatically.
         return _random.Chance(10) ? new MoveReplica { GroupId = group.Id.Value, ToNode = to.Id.Value }
             : new MoveReplica { GroupId = group.Id.Value, FromReplica = from.Id.Value, ToNode = to.Id.Value };
     }

@@ -14,8 +14,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// One seed from start to end: a first start, clients under faults (safety), a healed majority that has to go on
-/// (liveness), a last look at everything, and the checks that need the whole history.
+/// Runs one seed: the first start, clients under faults (safety), progress of a healed majority (liveness), the final
+/// reads, and the checks that need the whole history.
 /// </summary>
 internal sealed class SimulationRun : IDisposable
 {
@@ -112,20 +112,19 @@ internal sealed class SimulationRun : IDisposable
     public TimeSpan ThinkTimeMax => TimeSpan.FromMilliseconds(150);
 
     /// <summary>
-    /// Whether clocks stay within the drift that the leader lease allows for; if not, no client asks for a read that
-    /// relies on it.
+    /// Whether clocks stay within the drift that the leader lease tolerates. Otherwise no client requests a lease read.
     /// </summary>
     public bool TrustsLeases => Shape.ClocksKeepTheirBound;
 
-    /// <summary>The meta group and those with data.</summary>
+    /// <summary>The number of groups, including the meta group.</summary>
     public int Groups => 1 + Shape.DataGroups;
 
-    /// <summary>The clients are to end.</summary>
+    /// <summary>Whether the clients must stop.</summary>
     public bool IsOver { get; private set; }
 
     public bool IsHalted => Cluster.IsHalted;
 
-    /// <summary>A fault has left a disk without room at some time.</summary>
+    /// <summary>Whether a fault has filled a disk at any time.</summary>
     public bool DiskWasFull { get; set; }
 
     /// <summary>How often some replica became the leader of its group.</summary>
@@ -135,7 +134,7 @@ internal sealed class SimulationRun : IDisposable
 
     public void OperationAnswered() => _operations++;
 
-    /// <summary>Something that a workload did and that the totals show.</summary>
+    /// <summary>Counts an event of a workload for the summary.</summary>
     public void Count(string what, long times = 1) => _counts[what] = _counts.GetValueOrDefault(what) + times;
 
     /// <summary>The group that decides on a lock; null before any map is known.</summary>
@@ -223,7 +222,7 @@ internal sealed class SimulationRun : IDisposable
         IsOver = true;
     }
 
-    /// <summary>Clients are tasks that never fail but by a mistake of the simulation.</summary>
+    /// <summary>Monitors a client's task, which fails only through a bug in the simulator.</summary>
     private async void Watch(Task client)
     {
         _clientsRunning++;

@@ -6,8 +6,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Clients that open sessions, write once or twice and go away: their sessions end by time, several at once after a
-/// time without a leader, and on every replica alike.
+/// Clients open sessions, write once or twice and disappear. Their sessions must expire identically on all replicas,
+/// also when several expire together after a period without a leader.
 /// </summary>
 internal sealed class AbandonedSessions(SimulationRun run) : IWorkload
 {
@@ -35,7 +35,7 @@ internal sealed class AbandonedSessions(SimulationRun run) : IWorkload
         }
     }
 
-    /// <summary>What sessions leave behind is in the hash that all replicas are compared by.</summary>
+    /// <summary>No final read is needed, because the state hash of the replicas covers the sessions.</summary>
     public Task ReadAllAsync(SimulatedClient client) => Task.CompletedTask;
 
     public void Finish()

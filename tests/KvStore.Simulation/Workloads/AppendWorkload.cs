@@ -6,9 +6,8 @@ using KvStore.Simulation.Running;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Lists of one colocation unit to which unique elements are appended, on condition that they are as they were read,
-/// while other lists are read in the same transaction. Every value tells all that came before it, so that what goes
-/// wrong between transactions can be named.
+/// Transactions append unique elements to lists in one colocation unit if these are unchanged, and read other lists.
+/// Each value contains its whole history, so that the checker can name any anomaly.
 /// </summary>
 internal sealed class AppendWorkload(SimulationRun run) : IWorkload
 {

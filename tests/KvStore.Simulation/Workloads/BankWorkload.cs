@@ -7,9 +7,8 @@ using KvStore.Simulation.Running;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Accounts of one colocation unit between which money moves: all of them together always hold the same. A transfer
-/// writes two accounts on condition that they hold what was read before; whoever reads all accounts at once must see
-/// the total.
+/// Transfers between the accounts of one colocation unit. A transfer writes two accounts if they are unchanged since
+/// its read. Every atomic read of all accounts must show the same total.
 /// </summary>
 internal sealed class BankWorkload(SimulationRun run) : IWorkload
 {
@@ -46,7 +45,7 @@ internal sealed class BankWorkload(SimulationRun run) : IWorkload
     public void Finish() => _check.Finish();
 
     /// <summary>
-    /// All balances at one instant; the first reader of a bank makes the deposits in the same transaction.
+    /// Reads all balances atomically. The first reader of a bank makes the initial deposits in the same transaction.
     /// </summary>
     private async Task<long[]?> ReadAsync(SimulatedClient client, TransactionCaller caller, string bank)
     {

@@ -42,7 +42,7 @@ internal sealed class BurstWrites(string[] prefixes, int keys)
 
     private ByteString NewValue(SimulatedClient client) => ByteString.CopyFromUtf8($"{client.Number}.{++_values}");
 
-    /// <summary>Several keys in one revision, of which a watch must tell all or none.</summary>
+    /// <summary>Writes several keys in one revision, which a watch must deliver together.</summary>
     private Command Transaction(SimulatedClient client, string prefix)
     {
         var transaction = new Transaction();

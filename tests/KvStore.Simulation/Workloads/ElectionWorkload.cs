@@ -8,15 +8,15 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Elections: every other client campaigns, says who it is, stands still beyond its lease, and resigns or is lost; the
-/// others observe, and ask any node who leads. In the end every election can be won, and every node tells its observers
-/// of it.
+/// Half of the clients campaign, proclaim values, pause beyond their leases, and resign or disappear. The others
+/// observe, and query the leader at any node. After the faults, every election must be winnable, and every node must
+/// notify its observers.
 /// </summary>
 internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
 {
     private const string Won = "campaigns won", Proclaimed = "proclamations", Refused = "of them refused",
         Asked = "questions who leads";
-    /// <summary>Of so many clients so many campaign.</summary>
+    /// <summary>One in every CandidatesOf clients campaigns.</summary>
     private const int ElectionCount = 4, CandidatesOf = 2, Candidates = 1;
     private static readonly TimeSpan TimeToLiveMin = TimeSpan.FromSeconds(1), TimeToLiveMax = TimeSpan.FromSeconds(4),
         TimeToLiveAtLast = TimeSpan.FromSeconds(60);
@@ -41,8 +41,8 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
     }
 
     /// <summary>
-    /// Whatever became of leaders and of those who waited, every election can be won, and every node tells of it, of a
-    /// proclamation, and of the end.
+    /// Wins every election, whatever happened to earlier leaders and waiters. Every node must report the win, a
+    /// proclamation and the resignation.
     /// </summary>
     public async Task ReadAllAsync(SimulatedClient client)
     {
@@ -202,7 +202,7 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
         run.Count(Asked);
     }
 
-    /// <summary>Observes at one node, and asks others meanwhile.</summary>
+    /// <summary>Observes at one node, and queries other nodes meanwhile.</summary>
     private async Task ObserveAsync(SimulatedClient client, ElectionCheck check)
     {
         var caller = new ElectionCaller(client);
@@ -217,7 +217,7 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
         await observing;
     }
 
-    /// <summary>Again where an observation ends, as the node may refuse it for a moment.</summary>
+    /// <summary>Restarts the observation when it ends, because the node may refuse it temporarily.</summary>
     private async Task ObserveOnAsync(ElectionObserver observer, Func<bool> isDone)
     {
         while (!isDone() && !run.IsHalted)

@@ -70,7 +70,9 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
 
     private RangeDescriptor? EtcdRange() => run.NewestMap()?.Ranges.FirstOrDefault(range => range.IsEtcd);
 
-    /// <summary>As the Auth service, it proposes the whole record for the revision that it has read.</summary>
+    /// <summary>
+    /// Like the Auth service, it proposes the whole record on the condition of the revision that it has read.
+    /// </summary>
     private async Task ChangeUserAsync(SimulatedClient client, RangeDescriptor range)
     {
         if (await ReadUsersAsync(client) is not { } users) return;

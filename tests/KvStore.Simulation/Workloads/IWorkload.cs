@@ -3,40 +3,41 @@ using KvStore.Simulation.Clients;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// What clients do, and what must be true of what they saw. One file each; <see cref="WorkloadList"/> names them.
+/// The operations of clients, and the checks of their results. <see cref="WorkloadList"/> lists all workloads.
 /// </summary>
 internal interface IWorkload
 {
-    /// <summary>As on the command line.</summary>
+    /// <summary>The name on the command line.</summary>
     string Name { get; }
 
-    /// <summary>Where faults come from while its clients work.</summary>
+    /// <summary>The source of the faults during this workload.</summary>
     FaultSource Faults => FaultSource.Plan;
 
     /// <summary>Keys at which a run that moves ranges also splits them.</summary>
     IEnumerable<string> SplitKeys => [];
 
     /// <summary>
-    /// One client's life: operation after operation until <see cref="SimulatedClient.IsOver"/>. Every client has a task
-    /// of its own, on the one thread.
+    /// Runs one client's operations until <see cref="SimulatedClient.IsOver"/>. Each client has its own task on the
+    /// simulator's thread.
     /// </summary>
     Task RunAsync(SimulatedClient client);
 
     /// <summary>
-    /// After the cluster was healed and all clients have ended: reads what is there in the end. Nothing fails now.
+    /// Reads the final state, after the cluster has been healed and all clients have finished. No faults occur any
+    /// more.
     /// </summary>
     Task ReadAllAsync(SimulatedClient client);
 
-    /// <summary>After the last read: reports what is wrong to the run's findings.</summary>
+    /// <summary>Reports violations to the run's findings, after the final reads.</summary>
     void Finish();
 }
 
-/// <summary>Who makes faults.</summary>
+/// <summary>The source of a run's faults.</summary>
 internal enum FaultSource
 {
     /// <summary>The plan of the seed.</summary>
     Plan,
 
-    /// <summary>The workload itself, and nobody else.</summary>
+    /// <summary>Only the workload itself.</summary>
     Workload,
 }

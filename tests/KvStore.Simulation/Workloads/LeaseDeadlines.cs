@@ -15,20 +15,20 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// How exact the ends of leases are while nothing happens but that one leader after the other loses its leadership:
-/// never before the time to live has passed since the newest confirmed renewal was sent, and at most one election
-/// timeout, and what an election takes beside it, after that much time since it was answered.
+/// Checks the precision of lease expiry when the only faults are leader changes. A lease never expires before its TTL
+/// has passed since the newest confirmed renewal was sent. Counted from that renewal's response, it expires at most one
+/// election timeout and one election after its TTL.
 /// </summary>
 internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
 {
     private const string Check = "lease deadlines", Leases = "leases that ended", LeaderChanges = "changes of leaders";
-    /// <summary>Messages and syncs of an election and of the entry that ends leases.</summary>
+    /// <summary>The time for the messages and syncs of an election, and of the entry that expires leases.</summary>
     private static readonly TimeSpan Overhead = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(6);
     /// <summary>The deadline lies somewhere between request and answer.</summary>
     private static readonly TimeSpan CertainMax = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(2);
-    /// <summary>How exactly the end of a lease is seen.</summary>
+    /// <summary>The polling interval, which limits how precisely an expiry is observed.</summary>
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(2);
     private static readonly string[] KeyPrefixes = ["b", "i", "q", "y"];
@@ -43,14 +43,14 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
 
     private TimeSpan ElectionTimeout => run.Cluster.OptionsOf(new NodeId(1)).ElectionTimeoutMax;
 
-    /// <summary>A lease with the one key that shows its end.</summary>
-    /// <param name="Put">The revision at which the key was written; nobody writes it again.</param>
+    /// <summary>A lease with one key, whose deletion shows the expiry.</summary>
+    /// <param name="Put">The revision of the key's only write.</param>
     private sealed record Held(LeaseId Lease, TimeSpan TimeToLive, RangeDescriptor Range, string Key, Revision Put)
     {
         /// <summary>When the newest confirmed request was sent, and when it was answered.</summary>
         public MonotonicTime Sent { get; set; }
         public MonotonicTime Answered { get; set; }
-        /// <summary>A renewal has no answer: it may count or not.</summary>
+        /// <summary>Whether a renewal has an unknown outcome.</summary>
         public bool IsUnclear { get; set; }
         public bool HasEnded { get; set; }
     }
@@ -151,9 +151,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
             $"lease {held.Lease} of {held.TimeToLive.TotalSeconds} s, confirmed at {held.Sent.Nanoseconds / 1e9} s: "
             + $"{what}");
 
-    /// <summary>
-    /// Whether some replica has applied that the lease's key is deleted; what is applied is committed.
-    /// </summary>
+    /// <summary>Whether any replica has applied the deletion of the lease's key, which is then committed.</summary>
     private bool IsGone(Held held)
     {
         foreach (var node in run.Cluster.Nodes)
@@ -169,16 +167,14 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
             }
             catch (Exception none) when (none is NodeException or SnapshotEndedException or ObjectDisposedException)
             {
-                // There is nothing to see on this node now.
+                // This node cannot be read now.
                 continue;
             }
         }
         return false;
     }
 
-    /// <summary>
-    /// One leader after the other loses its leadership; each time the cluster is whole again before the next one.
-    /// </summary>
+    /// <summary>Deposes one leader after another, and lets the cluster recover in between.</summary>
     private async void Disturb()
     {
         _isDisturbed = true;

@@ -11,15 +11,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Leases with keys in all groups. While a client can be certain that its lease lives, counted from when it sent the
-/// newest confirmed renewal, its keys are there and it can be renewed; in the end, when nobody renews any more, no key
-/// of any lease is left, and no group remembers one.
+/// Leases with keys in all groups. While a lease is certainly alive, counted from when its newest confirmed renewal was
+/// sent, its keys must exist and it must be renewable. After all renewals have stopped, no leased key may remain, and
+/// no group may remember a lease.
 /// </summary>
 internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 {
     private const string Check = "lease";
     private static readonly string[] KeyPrefixes = ["b", "i", "q", "y"];
-    /// <summary>Clocks that keep their bound end a lease after 1 / 1.025 of its time at the earliest.</summary>
+    /// <summary>With clocks within their drift bound, a lease lasts for at least 1 / 1.025 of its TTL.</summary>
     private const double Certain = 0.95;
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan EndOfAllMax = TimeSpan.FromSeconds(15);
@@ -39,7 +39,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
         /// <summary>When the newest confirmed request was sent.</summary>
         public long Confirmed { get; set; } = confirmed;
         public bool IsRevoked { get; set; }
-        /// <summary>An answer has said so.</summary>
+        /// <summary>Whether a response has reported the lease as expired.</summary>
         public bool HasEnded { get; set; }
         public List<string> Keys { get; } = [];
     }
@@ -79,7 +79,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
                 await run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(100));
             }
         }
-        // Nobody can renew what has ended, whatever happened since.
+        // An expired lease must never be renewable again.
         foreach (var owned in _leases.GroupBy(lease => lease.Owner))
         {
             foreach (var part in owned.Chunk(LeaseLimits.LeasesPerCommandMax))
@@ -167,7 +167,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 
     private async Task RevokeAsync(SimulatedClient client, Held held)
     {
-        // From here on nothing is certain, whether it is answered or not.
+        // From now on the lease may be gone, whether or not the revocation is answered.
         held.IsRevoked = true;
         var reply =
             await CallAsync(client, held.Id.Owner,

@@ -10,9 +10,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Critical sections: each reads a counter and writes it back greater by one, in several groups, under a lock. In half
-/// of them the holder stands still for longer than its lease lasts, between reading and writing, so that another may
-/// have the lock when it goes on. Without fencing that loses updates, which shows that the check can find them.
+/// Each critical section increments counters in several groups by reading and writing them under a lock. In half of the
+/// sections, the holder pauses beyond its lease between the read and the write, so that another client may hold the
+/// lock when it resumes. Without fencing, this loses updates, which proves that the check can find them.
 /// </summary>
 internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorkload
 {
@@ -37,7 +37,7 @@ internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorklo
         }
     }
 
-    /// <summary>Whatever became of holders and of those who waited, every lock can be had.</summary>
+    /// <summary>Acquires every lock, which must be possible whatever happened to earlier holders and waiters.</summary>
     public async Task ReadAllAsync(SimulatedClient client)
     {
         var locks = new LockCaller(client);
@@ -72,8 +72,8 @@ internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorklo
         var pauses = client.Random.Chance(50);
         if (pauses) run.Count(Paused);
         var fence = new Fence { Lock = check.Lock, Token = token };
-        // A first write makes the group known to the lock; a later one comes from a group that has to be told of the
-        // end.
+        // The first write registers the group with the lock, so that the group must be notified when the lock is
+        // released.
         if (client.Random.Chance(50)) await AddAsync(client, check, KeyFor(client, check), fence, TimeSpan.Zero);
         await AddAsync(client, check, KeyFor(client, check), fence,
             pauses ? timeToLive * (1 + client.Random.Next(100) / 80.0) : TimeSpan.Zero);

@@ -9,9 +9,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Registers: put, delete, compare-and-swap and every kind of read that promises something, on few keys at a time, so
-/// that clients meet; after some seconds on other keys, so that the histories stay short enough to be decided. Every
-/// written value is unique.
+/// Puts, deletes, compare-and-swaps and all reads with a consistency guarantee, with unique values. Clients contend on
+/// a few keys, and change to new keys every few seconds so that the histories stay short enough to check.
 /// </summary>
 internal sealed class RegisterWorkload(SimulationRun run) : IWorkload
 {
@@ -63,7 +62,7 @@ internal sealed class RegisterWorkload(SimulationRun run) : IWorkload
     private async Task<string?> ReadAsync(SimulatedClient client, string key, ReadConsistency consistency)
     {
         var operation = Operation.Get(client.HistoryNumber, key, client.Time);
-        // A read that was not answered says nothing.
+        // An unanswered read adds nothing to the history.
         if (await client.ReadAsync(key, consistency) is not { } answer) return null;
         _check.Add(operation.ReturnedValue(answer.Value, client.Time));
         return answer.Value;

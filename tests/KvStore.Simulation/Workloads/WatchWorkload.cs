@@ -10,9 +10,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Clients that write bursts and watch at the same time: one key, a prefix or a whole range, from now, from an old
-/// revision or from one that is not there yet, with small queues and a short history, so that watches fall behind and
-/// are compacted away. In a run across groups, the writes are <see cref="BlindWrites"/>.
+/// Clients write bursts while they watch a key, a prefix or a whole range, from now or from a past or future revision.
+/// Queues are small and history is short, so that watches fall behind and are compacted. In a run across groups, the
+/// writes are <see cref="BlindWrites"/>.
 /// </summary>
 internal sealed class WatchWorkload : IWorkload
 {

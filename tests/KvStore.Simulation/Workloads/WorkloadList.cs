@@ -4,10 +4,10 @@ using KvStore.Simulation.Updates;
 
 namespace KvStore.Simulation.Workloads;
 
-/// <summary>All workloads. A new one is a file and a line here.</summary>
+/// <summary>All workloads. To add one, write its class and list it here.</summary>
 internal static class WorkloadList
 {
-    /// <summary>Which runs that name no workload have it.</summary>
+    /// <summary>The seeds that run a workload when none is named.</summary>
     private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups, AcrossGroupsWhenNamed }
 
     /// <summary>The name that selects all workloads across groups.</summary>
@@ -17,8 +17,9 @@ internal static class WorkloadList
     private const string WithCompression = "compression";
 
     /// <summary>
-    /// Of so many seeds one has transactions, one elections, and the others the rest: with all of them in every run
-    /// each would have a client or two. No planted bug is pinned at such a seed.
+    /// One in this many seeds runs the transactions, one the elections, and the rest the usual workloads. If every seed
+    /// ran all of them, each would have only one or two clients. No planted bug is pinned at the first two kinds of
+    /// seed.
     /// </summary>
     private const ulong SeedsInTurn = 32, TransactionsAt = 12, ElectionsAt = 28;
 
@@ -69,7 +70,7 @@ internal static class WorkloadList
     public static bool Compresses(string? names) =>
         names is not null && IsNamed(WithCompression, Runs.WhenNamed, names);
 
-    /// <summary>Some workloads by name, or those of the seed, which the clients share.</summary>
+    /// <summary>Creates the named workloads, or those of the seed. The clients are divided among them.</summary>
     public static IReadOnlyList<IWorkload> Make(SimulationRun run, string? names)
     {
         var ofSeed = (run.Seed % SeedsInTurn) switch { TransactionsAt => Runs.Transactions,

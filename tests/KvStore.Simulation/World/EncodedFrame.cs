@@ -3,8 +3,8 @@ using System.Buffers;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// A frame as bytes: its own copy in a pooled array, which whoever has it last gives back, or one that is kept for the
-/// next time and shared.
+/// The bytes of a frame: either a private copy in a pooled array, which its last owner returns, or a shared, cached
+/// array.
 /// </summary>
 internal readonly struct EncodedFrame
 {
@@ -15,7 +15,7 @@ internal readonly struct EncodedFrame
     private EncodedFrame(byte[] array, int length, bool isPooled, ulong hash) =>
         (_array, _length, _isPooled, Hash) = (array, length, isPooled, hash);
 
-    /// <summary>For the trace.</summary>
+    /// <summary>The hash of the bytes, for the trace.</summary>
     public ulong Hash { get; }
 
     public ReadOnlySpan<byte> Span => _array.AsSpan(0, _length);
@@ -25,7 +25,7 @@ internal readonly struct EncodedFrame
     public static EncodedFrame Kept(ReadOnlySpan<byte> bytes) =>
         new(bytes.ToArray(), bytes.Length, false, TraceLog.HashOf(bytes));
 
-    /// <summary>To be released apart from this one.</summary>
+    /// <summary>Returns a copy that is released independently.</summary>
     public EncodedFrame Copy() => _isPooled ? Pooled(Span, Hash) : this;
 
     public void Release()

@@ -6,13 +6,13 @@ using KvStore.Node.Peer;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// Frames as bytes. A chunk of a snapshot that nobody answers for is sent twice a second, and is the largest that is
-/// sent at all: from its second time on its bytes are kept, for as long as its sender keeps the chunk.
+/// Encodes frames. Snapshot chunks are the largest frames, and an unacknowledged one is resent twice per second. Its
+/// bytes are therefore cached from the second send on, for as long as the sender keeps the chunk.
 /// </summary>
 internal sealed class FrameEncoder
 {
     /// <summary>
-    /// Written to first, because the size of a message is known only after it was gone through once more.
+    /// Frames are written here first, because computing their size in advance would take a second pass.
     /// </summary>
     private readonly ArrayBufferWriter<byte> _written = new(16 << 10);
     private readonly ConditionalWeakTable<SnapshotChunk, SentChunk> _chunks = [];

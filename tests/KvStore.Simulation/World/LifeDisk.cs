@@ -4,7 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// The machine's disk as one life of the process sees it: ends with it, and each call is a point to stop at.
+/// The machine's disk as one process sees it. It stops working when the process exits, and the process can be paused at
+/// each call.
 /// </summary>
 internal sealed class LifeDisk(MemoryFileSystem disk, NodeLife life) : IFileSystem
 {

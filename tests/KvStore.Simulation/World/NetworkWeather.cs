@@ -1,9 +1,9 @@
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// What happens to frames beside cuts: how many of a thousand are lost, come twice (the second up to 200 ms later), or
-/// overtake others; and up to how much later all come. And how many come so late, up to <see cref="LateMax"/>, that the
-/// same was asked and answered again meanwhile: what was under way on a connection that another one has replaced.
+/// The network's faults other than cuts. The rates give how many of 1,000 frames are lost, duplicated up to 200 ms
+/// later, reordered, or delayed by up to <see cref="LateMax"/>. Such late frames stand for those of a connection that
+/// has been replaced. All frames also get a random delay.
 /// </summary>
 internal sealed record NetworkWeather(int LostOfThousand, int RepeatedOfThousand, int ReorderedOfThousand,
     int DelayMicrosecondsMax, int LateOfThousand = 0)

@@ -3,12 +3,12 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// The clock of one machine: virtual time with an offset and a rate of its own. It never goes back, and stands still
-/// only while the machine is suspended.
+/// The clock of one machine: virtual time with its own offset and rate. It never goes backwards, and stops only while
+/// the machine is suspended.
 /// </summary>
 internal sealed class NodeClock(VirtualClock clock)
 {
-    /// <summary>A clock that runs right.</summary>
+    /// <summary>The rate of an accurate clock.</summary>
     public const long TrueRate = 1_000_000;
 
     private long _baseTrue = clock.Now.Nanoseconds;
@@ -25,25 +25,25 @@ internal sealed class NodeClock(VirtualClock clock)
         Rate = rate;
     }
 
-    /// <summary>Steps forward, as no monotonic clock may.</summary>
+    /// <summary>Jumps forward, which a monotonic clock must not do.</summary>
     public void Jump(TimeSpan by)
     {
         Rebase();
         _baseLocal += by.Ticks * 100;
     }
 
-    /// <summary>The machine was switched off: its next life counts from another zero.</summary>
+    /// <summary>Sets a new origin, as after a reboot.</summary>
     public void StartFrom(MonotonicTime local)
     {
         Rebase();
         _baseLocal = local.Nanoseconds;
     }
 
-    /// <summary>The virtual time at which this clock shows <paramref name="local"/>, not before.</summary>
+    /// <summary>The earliest virtual time at which this clock shows <paramref name="local"/>.</summary>
     public MonotonicTime TrueTimeOf(MonotonicTime local) =>
         new(_baseTrue + Scaled(local.Nanoseconds - _baseLocal, TrueRate, Rate) + (Rate == TrueRate ? 0 : 2));
 
-    /// <summary>Changes with every change of what <see cref="TrueTimeOf"/> gives.</summary>
+    /// <summary>Incremented whenever the results of <see cref="TrueTimeOf"/> change.</summary>
     public int Version { get; private set; }
 
     private void Rebase()
@@ -52,9 +52,7 @@ internal sealed class NodeClock(VirtualClock clock)
         Version++;
     }
 
-    /// <summary>
-    /// In two parts, so that no product is greater than 64 bits hold: rates differ little from a million.
-    /// </summary>
+    /// <summary>Scales in two parts, so that no product overflows 64 bits. All rates are close to a million.</summary>
     private static long Scaled(long nanoseconds, long by, long of) =>
         by == of ? nanoseconds : nanoseconds / of * by + nanoseconds % of * by / of;
 }

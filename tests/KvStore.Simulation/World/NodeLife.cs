@@ -4,9 +4,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// One life of a node's process, from start to end. All that the node does with the world goes through here (time,
-/// disk, network), so that it can be stopped between any two such things, and so that nothing that is left on the stack
-/// of a dead process touches the world any more.
+/// One run of a node's process, from start to exit. All its access to time, disk and network passes through this class.
+/// The process can therefore be paused at any such point, and code that is still on the stack of a dead process has no
+/// effect.
 /// </summary>
 internal sealed class NodeLife(VirtualNode node) : ITimeSource
 {
@@ -19,14 +19,14 @@ internal sealed class NodeLife(VirtualNode node) : ITimeSource
         {
             Yield(YieldPoint.Clock);
             var now = node.Clock.Now;
-            // And between the look at the clock and what is done about it.
+            // The process can also pause between reading the clock and acting on it.
             Yield(YieldPoint.Clock);
             return now;
         }
     }
 
-    /// <summary>A point at which the process may be stopped.</summary>
-    /// <exception cref="LifeEndedException">It ended, now or while it stood still.</exception>
+    /// <summary>A point at which the process may be paused.</summary>
+    /// <exception cref="LifeEndedException">The process has died, before or during the pause.</exception>
     public void Yield(YieldPoint point)
     {
         if (!HasEnded) node.Reached(point);
@@ -36,5 +36,5 @@ internal sealed class NodeLife(VirtualNode node) : ITimeSource
     public void End() => HasEnded = true;
 }
 
-/// <summary>What the process is about to do when it may be stopped.</summary>
+/// <summary>The operation before which a process may be paused.</summary>
 internal enum YieldPoint { Clock, Disk, Send }

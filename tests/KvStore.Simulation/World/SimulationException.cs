@@ -1,7 +1,7 @@
 namespace KvStore.Simulation.World;
 
-/// <summary>The world does not go on as the simulation needs it; names seed and time.</summary>
+/// <summary>The simulation cannot continue. The message names the seed and the time.</summary>
 internal sealed class SimulationException(string message) : Exception(message);
 
-/// <summary>Thrown into what a node was doing when its life ended: nobody is to see what comes after.</summary>
+/// <summary>Unwinds the stack of a node whose process has died, so that its remaining code has no effect.</summary>
 internal sealed class LifeEndedException() : Exception("the node is no more");

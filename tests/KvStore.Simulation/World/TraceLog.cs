@@ -5,8 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// Everything that happens, as one running hash: two runs of a seed must give the same. The hash of each simulated
-/// second is kept, so that a difference has a time. With a writer it is readable, too.
+/// A running hash of all events, which must be equal in two runs of a seed. The hash after each simulated second is
+/// kept, to locate a difference. With a writer, it also produces a readable trace.
 /// </summary>
 internal sealed class TraceLog(VirtualClock clock, TextWriter? writer)
 {
@@ -27,8 +27,7 @@ internal sealed class TraceLog(VirtualClock clock, TextWriter? writer)
     public void Event(ulong kind, ulong detail) => Mix(3, kind, detail);
 
     /// <summary>
-    /// A line for people. The text is made only when somebody reads it; what it tells must be in the hash by other
-    /// means, or hardly matter.
+    /// Writes a line of the readable trace. The text is built only if there is a writer, and is not part of the hash.
     /// </summary>
     public void Line(Func<string> text) =>
         writer?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{clock.Now.Nanoseconds / 1e9,12:F6} {text()}"));

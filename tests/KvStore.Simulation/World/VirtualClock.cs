@@ -3,14 +3,14 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// Virtual time, and what is to happen at some time of it, in order. It is nobody's clock: each node has one of its own
-/// (<see cref="NodeClock"/>).
+/// Virtual time and its queue of events. Nodes do not read it directly, because each has its own <see
+/// cref="NodeClock"/>.
 /// </summary>
 internal sealed class VirtualClock
 {
     /// <summary>
-    /// A heap: no event is before its parent. Comparing by hand is what a run spends less on than on any queue of the
-    /// library; and the actions stay where they are, because to move a reference costs more than to move numbers.
+    /// A min-heap, which is faster here than the library's queues. The actions are stored apart from it, because moving
+    /// references costs more than moving numbers.
     /// </summary>
     private Event[] _events = new Event[64];
     private int _count;

@@ -12,13 +12,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>
-/// A cluster on one thread: virtual time, network, disks and workers, all from one seed. Run lets the world go on until
-/// a task is done.
-/// </summary>
+/// <summary>A cluster on one thread, whose time, network, disks and workers are virtual and follow one seed.</summary>
 internal sealed class VirtualCluster : IDisposable
 {
-    /// <summary>Processes that stand still in the middle of something, each on top of the one before.</summary>
+    /// <summary>
+    /// The limit on processes that are paused within a turn at the same time. Each one stays on the stack.
+    /// </summary>
     private const int NestingMax = 4;
 
     private static readonly Action Nothing = static () => { };
@@ -26,7 +25,7 @@ internal sealed class VirtualCluster : IDisposable
     private readonly VirtualContext _context = new();
     private readonly SynchronizationContext? _before = SynchronizationContext.Current;
     private readonly IReadOnlyList<InitialNode> _founders;
-    /// <summary>All that there ever were, in the order of their ids.</summary>
+    /// <summary>All nodes that have ever existed, in order of id.</summary>
     private readonly List<VirtualNode> _nodes;
     /// <summary>How many workers of each node may run, as <see cref="CountRunnable"/> last found.</summary>
     private readonly List<int> _runnable;
@@ -47,7 +46,7 @@ internal sealed class VirtualCluster : IDisposable
         Nodes = [.. _nodes];
     }
 
-    /// <summary>A machine more, with an empty disk. Its node has to be given its place before it starts.</summary>
+    /// <summary>Adds a machine with an empty disk. Its node needs a node identity before it starts.</summary>
     public VirtualNode AddMachine()
     {
         var node = new VirtualNode(this, new NodeId((ulong)_nodes.Count + 1));
@@ -87,7 +86,10 @@ internal sealed class VirtualCluster : IDisposable
         DateTimeOffset.UnixEpoch.AddYears(50).AddTicks(Clock.Now.Nanoseconds / TimeSpan.NanosecondsPerTick);
     public TraceLog Trace { get; }
     public VirtualNetwork Network { get; }
-    /// <summary>Those in service. Replaced whole: the world may go on in the middle of a loop over them.</summary>
+    /// <summary>
+    /// The nodes in service. The list is replaced and never modified, because the simulation may advance during a loop
+    /// over it.
+    /// </summary>
     public IReadOnlyList<VirtualNode> Nodes { get; private set; }
     public IEnumerable<VirtualNode> Up => Nodes.Where(node => node.IsUp);
     public MonotonicTime SoonEnough => Clock.Now + TimeSpan.FromSeconds(5);
@@ -110,10 +112,10 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Called after each turn of a worker.</summary>
     public Action<VirtualNode, VirtualWorker>? TurnEnded { get; set; }
 
-    /// <summary>Makes what is to see the replicas of a node in its next life; null: nothing does.</summary>
+    /// <summary>Creates the observer of a node's replicas at its next start, or returns null for none.</summary>
     public Func<VirtualNode, IReplicaObserver?> Observe { get; set; } = static _ => null;
 
-    /// <summary>Something was found: the world is not to go on.</summary>
+    /// <summary>Whether a violation has stopped the simulation.</summary>
     public bool IsHalted { get; set; }
 
     public bool MayNest => _nesting < NestingMax;
@@ -132,7 +134,7 @@ internal sealed class VirtualCluster : IDisposable
         return Configure?.Invoke(options) ?? options;
     }
 
-    /// <summary>For <see cref="Configure"/>: the same nodes at ports of one address.</summary>
+    /// <summary>A value for <see cref="Configure"/> that gives all nodes ports of one address.</summary>
     public static NodeOptions OnOneMachine(NodeOptions options) =>
         options with
         {
@@ -153,7 +155,7 @@ internal sealed class VirtualCluster : IDisposable
         RunUntil(() => Up.All(node => node.Node.NotReadyReason is null), TimeSpan.FromSeconds(30),
             () => string.Join("; ", Up.Select(node => $"{node.Id}: {node.Node.NotReadyReason}")));
 
-    /// <summary>Lets the world go on until something holds; fails when it does not within a virtual time.</summary>
+    /// <summary>Advances the simulation until the condition holds, and fails at a limit of virtual time.</summary>
     public void RunUntil(Func<bool> condition, TimeSpan limit, Func<string>? state = null)
     {
         var end = Clock.Now + limit;
@@ -174,8 +176,7 @@ internal sealed class VirtualCluster : IDisposable
     }
 
     /// <summary>
-    /// Lets everybody else go on while one process stands in the middle of something, until the time is over or the
-    /// process.
+    /// Runs the other processes while one is paused within a turn, until the time has passed or that process has died.
     /// </summary>
     public void RunAside(TimeSpan time, NodeLife standing)
     {
@@ -207,10 +208,7 @@ internal sealed class VirtualCluster : IDisposable
         task.GetAwaiter().GetResult();
     }
 
-    /// <summary>
-    /// One thing happens: a continuation, an event that is due, or a turn of a worker, picked by chance; if there is
-    /// none, time goes on.
-    /// </summary>
+    /// <summary>Runs a continuation, a due event or a random worker's turn. If there is none, time advances.</summary>
     private void Step()
     {
         if (_context.RunOne() || Clock.RunDue()) return;
@@ -221,7 +219,7 @@ internal sealed class VirtualCluster : IDisposable
             var (node, worker) = FindRunnable(Random.Next(runnable), now);
             Trace.Turn(node.Id, worker.Name);
             worker.RunTurn();
-            // A turn takes time, so that no two inputs of a loop carry the same.
+            // A turn takes time, so that no two inputs of a loop have the same timestamp.
             Clock.Advance(Clock.Now + TimeSpan.FromMicroseconds(1 + Random.Next(20)));
             TurnEnded?.Invoke(node, worker);
             return;
@@ -231,7 +229,7 @@ internal sealed class VirtualCluster : IDisposable
         Clock.Advance(new MonotonicTime(next));
     }
 
-    /// <summary>How many workers may run now, and from when on the next one may.</summary>
+    /// <summary>Returns the number of runnable workers, and the time at which the next one becomes runnable.</summary>
     private (int Runnable, long Next) CountRunnable(long now)
     {
         var (runnable, next) = (0, long.MaxValue);
@@ -246,7 +244,7 @@ internal sealed class VirtualCluster : IDisposable
         return (runnable, next);
     }
 
-    /// <summary>One of those that <see cref="CountRunnable"/> counted.</summary>
+    /// <summary>Finds one of the workers that <see cref="CountRunnable"/> has counted.</summary>
     private (VirtualNode Node, VirtualWorker Worker) FindRunnable(int number, long now)
     {
         var place = 0;
@@ -258,7 +256,9 @@ internal sealed class VirtualCluster : IDisposable
         throw new InvalidOperationException("less may run than was counted");
     }
 
-    /// <summary>As a node knows it. After a power cut of all it may have to be read from the log first.</summary>
+    /// <summary>
+    /// The cluster map of some node. After a power cut of all nodes, it may have to be replayed from the log first.
+    /// </summary>
     public ClusterMap Map
     {
         get
@@ -289,7 +289,7 @@ internal sealed class VirtualCluster : IDisposable
         return Run(Propose(WaitForLeaderOf(range.Group), range, VirtualBatch.Put(key, value)))[0];
     }
 
-    /// <summary>Proposes until it is acknowledged: for puts, of which a second one does no harm.</summary>
+    /// <summary>Retries a put until it is acknowledged. Use it only where a duplicate is harmless.</summary>
     public void PutUntilAcknowledged(string key, string value)
     {
         for (var attempt = 0; ; attempt++)
@@ -340,7 +340,9 @@ internal sealed class VirtualCluster : IDisposable
     public ReplicaStatus StatusOf(VirtualNode node, GroupId group) =>
         node.Node.Status().Replicas.Single(replica => replica.Group == group);
 
-    /// <summary>The replicas of a group have applied the same, and their hashes say so.</summary>
+    /// <summary>
+    /// Waits until all replicas of a group have applied the same entries and have equal state hashes.
+    /// </summary>
     public void WaitUntilConverged(GroupId group)
     {
         RunUntil(

@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.World;
 
-/// <summary>Where awaiting callers go on: on the one thread, in order.</summary>
+/// <summary>Runs the continuations of awaiting callers in order on the simulator's thread.</summary>
 internal sealed class VirtualContext : SynchronizationContext
 {
     private readonly Queue<(SendOrPostCallback, object?)> _posted = new();

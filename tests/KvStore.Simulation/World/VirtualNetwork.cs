@@ -5,8 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// Carries frames between virtual nodes with random delays; frames of a link stay in order unless it is made to
-/// reorder. Links can be cut in one direction, lose, repeat and slow down.
+/// Carries frames between virtual nodes with random delays. A link keeps its frames in order unless a fault reorders
+/// them. Faults can also cut a link in one direction, and lose, duplicate or delay its frames.
 /// </summary>
 internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, TraceLog trace)
 {
@@ -26,10 +26,10 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
     /// <summary>Sees each frame that a node takes.</summary>
     public Action<PeerFrame>? Arrived { get; set; }
 
-    /// <summary>How bad the network is now, everywhere.</summary>
+    /// <summary>The current faults of the whole network.</summary>
     public NetworkWeather Weather { get; set; } = NetworkWeather.Fine;
 
-    /// <summary>Null while all nodes are in one place.</summary>
+    /// <summary>Null if the cluster has no regions.</summary>
     public RegionLayout? Regions { get; set; }
 
     public ITransport Join(NodeLife life)
@@ -52,7 +52,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     public void Cut(NodeId from, NodeId to) => LinkOf(from, to).Cuts++;
 
-    /// <summary>Takes one cut back; a link that was cut twice stays cut.</summary>
+    /// <summary>Removes one cut. A link that was cut twice stays cut.</summary>
     public void Mend(NodeId from, NodeId to)
     {
         var link = LinkOf(from, to);
@@ -171,9 +171,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     private void Died(Port port) => trace.Line(() => $"node {port.Node} died over a frame");
 
-    /// <summary>
-    /// As at each new connection: both say who they are before anything else, and what one of them refuses is lost.
-    /// </summary>
+    /// <summary>Exchanges the handshake of a new connection. Frames are dropped if either node refuses it.</summary>
     private bool HaveMet(Port from, Port to, Link link)
     {
         if (link.Met.From == from && link.Met.To == to) return true;
@@ -201,7 +199,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     private sealed class Link
     {
-        /// <summary>The lives of both nodes that have greeted each other.</summary>
+        /// <summary>The two processes that have completed the handshake.</summary>
         public (Port? From, Port? To) Met { get; set; }
         public int Cuts { get; set; }
         public TimeSpan Slowness { get; set; }

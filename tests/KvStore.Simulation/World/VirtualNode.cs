@@ -28,7 +28,7 @@ internal sealed class VirtualNode
     }
 
     public NodeId Id { get; }
-    /// <summary>What its disk holds while no fault makes it smaller.</summary>
+    /// <summary>The capacity of the disk, unless a fault reduces it.</summary>
     public const long DiskBytes = 1L << 40;
     public MemoryFileSystem Disk { get; } = new() { CapacityBytes = DiskBytes };
     public NodeClock Clock { get; }
@@ -41,16 +41,16 @@ internal sealed class VirtualNode
     public bool HasDiskFault =>
         Disk.StopAtOperation > 0 || Disk.FailAtOperation > 0 || Disk.FailSyncs || Disk.FailNextSync;
 
-    /// <summary>The process stands still, its clock goes on.</summary>
+    /// <summary>Whether the process is paused. Its clock keeps running.</summary>
     public bool IsFrozen => _freezes > 0;
 
     /// <summary>Its workers may take turns.</summary>
     public bool MayRun => IsUp && !IsFrozen && !Workers.IsStopped;
 
-    /// <summary>When its process ended; means nothing while it is up.</summary>
+    /// <summary>When the process exited. The value is meaningless while the node is up.</summary>
     public MonotonicTime DownSince { get; private set; }
 
-    /// <summary>When its process last stood still.</summary>
+    /// <summary>When the process was last paused.</summary>
     public MonotonicTime StoodStill { get; private set; }
 
     /// <summary>How far its wall clock is ahead of the true time.</summary>
@@ -59,13 +59,13 @@ internal sealed class VirtualNode
     /// <summary>Changes the settings of the next start.</summary>
     public Func<NodeOptions, NodeOptions>? Configure { get; set; }
 
-    /// <summary>Puts something between the node and its record stores, from the next start on.</summary>
+    /// <summary>Wraps the node's record stores, from the next start on.</summary>
     public Func<IRecordStoreFactory, IRecordStoreFactory> RecordStores { get; set; } = static stores => stores;
 
     /// <summary>Wraps the node's file system, from the next start on.</summary>
     public Func<IFileSystem, IFileSystem> Files { get; set; } = static files => files;
 
-    /// <summary>Where it would dial the others; this network needs no addresses.</summary>
+    /// <summary>The addresses that the node would dial. The virtual network does not use them.</summary>
     public IReadOnlyDictionary<NodeId, IReadOnlyList<string>>? Peers { get; set; }
 
     public void Start()
@@ -90,21 +90,21 @@ internal sealed class VirtualNode
         _node.Start();
     }
 
-    /// <summary>The power goes: what was not synced is lost or torn by the seed.</summary>
+    /// <summary>Cuts the power. Unsynced data is lost or torn according to the seed.</summary>
     public void Crash()
     {
         End();
         Disk.Crash(_cluster.Random.Next());
     }
 
-    /// <summary>The process is killed and the machine goes on: what it wrote is there.</summary>
+    /// <summary>Kills the process. The machine keeps running, so all written data remains.</summary>
     public void Kill()
     {
         End();
         Disk.KillProcess();
     }
 
-    /// <summary>After a graceful end.</summary>
+    /// <summary>Call this after a graceful stop.</summary>
     public void Stopped() => End();
 
     private void End()
@@ -133,16 +133,16 @@ internal sealed class VirtualNode
         _freezes++;
         _cluster.Clock.After(time, () =>
         {
-            // One that lost its power meanwhile has begun to count anew.
+            // A machine that has lost power meanwhile already has a new clock origin.
             if (life == Life) Clock.StartFrom(stoodAt);
             Thaw(life);
         });
     }
 
-    /// <summary>Stops the process in the middle of what it does, before its n-th next look at the world.</summary>
+    /// <summary>Pauses the process within a turn, before its n-th next access to the clock, disk or network.</summary>
     public void PauseInside(int yields, TimeSpan time) => (_pauseAfterYields, _pause) = (yields, time);
 
-    /// <summary>What comes from outside waits while the process stands still.</summary>
+    /// <summary>Runs an external event now, or after the process resumes if it is paused.</summary>
     public void WhenThawed(Action action)
     {
         if (IsFrozen) _whenThawed.Enqueue(action);
@@ -155,8 +155,8 @@ internal sealed class VirtualNode
     }
 
     /// <summary>
-    /// Apart from <see cref="Reached"/>, which nearly always does nothing and would make an object for the line of the
-    /// trace all the same.
+    /// This is separate from <see cref="Reached"/>, which would otherwise allocate the trace line's closure on every
+    /// call.
     /// </summary>
     private void StandStill(YieldPoint point)
     {

@@ -1,8 +1,6 @@
 namespace KvStore.Simulation.World;
 
-/// <summary>
-/// SplitMix64. Each user of chance has a stream of its own, so that leaving one fault out changes no other draw.
-/// </summary>
+/// <summary>SplitMix64. Each consumer has its own stream, so that omitting one fault changes no other draw.</summary>
 internal sealed class VirtualRandom(ulong seed)
 {
     private ulong _state = seed;
@@ -18,7 +16,7 @@ internal sealed class VirtualRandom(ulong seed)
 
     public int Next(int below) => (int)(Next() % (ulong)below);
 
-    /// <summary>From min up to and without max.</summary>
+    /// <summary>Returns a number from min up to and excluding max.</summary>
     public long Between(long min, long max) => min + (long)(Next() % (ulong)(max - min));
 
     public TimeSpan Between(TimeSpan min, TimeSpan max) => TimeSpan.FromTicks(Between(min.Ticks, max.Ticks));
@@ -29,7 +27,7 @@ internal sealed class VirtualRandom(ulong seed)
 
     public T Pick<T>(IReadOnlyList<T> choices) => choices[Next(choices.Count)];
 
-    /// <summary>Another stream, by name.</summary>
+    /// <summary>Derives an independent stream from a name.</summary>
     public static VirtualRandom Stream(ulong seed, string name)
     {
         var mixed = new VirtualRandom(seed ^ 0xD1B54A32D192ED03).Next();

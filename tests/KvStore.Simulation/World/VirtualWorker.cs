@@ -3,24 +3,25 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>One worker: when it wants to run, and whether it may.</summary>
+/// <summary>Tracks when one worker wants to run, and whether it may.</summary>
 internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWorkerHost host, int place) : IWakeup
 {
     private const long Always = long.MinValue, Never = long.MaxValue;
 
     private MonotonicTime? _due;
     private bool _woken = true;
-    /// <summary>It stands in the middle of a turn while the rest of the world goes on.</summary>
+    /// <summary>Whether the worker is paused within a turn while the rest of the simulation continues.</summary>
     private bool _isInside;
 
     public string Name => worker.Name;
-    /// <summary>Among the workers of its host.</summary>
+    /// <summary>The position among the workers of its host.</summary>
     public int Place => place;
     public bool IsStalled { get; set; }
     public bool IsBrief => worker.IsBrief;
 
     /// <summary>
-    /// The virtual time in nanoseconds from which it is to run; never while it waits to be woken, or must not run.
+    /// The virtual time in nanoseconds from which the worker is runnable. It is never while the worker is idle or
+    /// blocked.
     /// </summary>
     public long RunnableFrom
     {
@@ -51,7 +52,8 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
         }
         catch (LifeEndedException)
         {
-            // The process was killed while it answered the callers of its failed node: nothing of it runs again.
+            // The process was killed while it answered the callers of its failed node, so the worker must not run
+            // again.
             _woken = false;
         }
         finally

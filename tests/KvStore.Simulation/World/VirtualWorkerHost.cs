@@ -2,11 +2,11 @@ using KvStore.Node.Workers;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>The workers of one life of a node: nothing runs but by <see cref="VirtualWorker.RunTurn"/>.</summary>
+/// <summary>The workers of one process. They run only through <see cref="VirtualWorker.RunTurn"/>.</summary>
 internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 {
     private readonly List<VirtualWorker> _workers = [];
-    /// <summary>In one array, because the scheduler looks at all of them before every turn.</summary>
+    /// <summary>The times are in one array, because the scheduler scans all of them before every turn.</summary>
     private long[] _runnableFrom = new long[16];
     private int _clockVersion = clock.Version;
     private string? _stalled;
@@ -27,8 +27,8 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
     }
 
     /// <summary>
-    /// How many workers may run, and from when on another one may. The scheduler asks before every turn, and a turn
-    /// changes the workers of one node alone: counted again only when one of these has changed, or that time has come.
+    /// Returns the number of runnable workers, and the time at which the next one becomes runnable. The scheduler calls
+    /// this before every turn, so the result is cached until a worker changes or that time arrives.
     /// </summary>
     public (int Runnable, long Next) Count(long now)
     {
@@ -59,7 +59,7 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 
     public void Stop() => IsStopped = true;
 
-    /// <summary>Workers whose name begins so do not run: a stalled thread. Null: all run.</summary>
+    /// <summary>Workers whose names have this prefix are stalled. Null lets all workers run.</summary>
     public string? Stalled
     {
         get => _stalled;
@@ -74,7 +74,7 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
     private bool IsStalled(string worker) =>
         _stalled is not null && worker.StartsWith(_stalled, StringComparison.Ordinal);
 
-    /// <summary>A worker runs from another time on.</summary>
+    /// <summary>Records a worker's new runnable time.</summary>
     public void Update(VirtualWorker worker)
     {
         _runnableFrom[worker.Place] = worker.RunnableFrom;
