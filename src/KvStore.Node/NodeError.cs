@@ -38,6 +38,12 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// <summary>For <see cref="NodeErrorReason.MemoryFull"/>, whether a retry would be refused too.</summary>
     public bool NeedsSmallerRequest { get; init; }
 
+    /// <summary>For the reasons that concern an index, its name.</summary>
+    public string? Index { get; init; }
+
+    /// <summary>For <see cref="NodeErrorReason.UniqueViolation"/>, the taken values as a JSON array.</summary>
+    public string? IndexValues { get; init; }
+
     /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
     public IReadOnlyList<KeySpan>? LockedKeys { get; init; }
 

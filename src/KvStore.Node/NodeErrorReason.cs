@@ -59,4 +59,12 @@ public enum NodeErrorReason
     TooManyPatchOperations = 49,
     /// <summary>The updates of a transaction would process more than 16 MiB.</summary>
     UpdatesTooLarge = 50,
+    /// <summary>Another record has the same values in a unique index.</summary>
+    UniqueViolation = 70,
+    /// <summary>An indexed value is not JSON, has a field of the wrong type, or exceeds a limit of entries.</summary>
+    NotIndexable = 71,
+    /// <summary>The index is being built or dropped, or its build has failed.</summary>
+    IndexNotReady = 72,
+    /// <summary>The prefix has no index of this name.</summary>
+    IndexNotFound = 73,
 }

@@ -33,6 +33,8 @@ internal static class Errors
         Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
         RequiredClusterVersion = error.RequiredClusterVersion,
+        Index = error.Index ?? "",
+        IndexValues = error.IndexValues ?? "",
         LeaderNode = error.LeaderNode.Value,
         Key = error.Keys is { } keys ? UnsafeByteOperations.UnsafeWrap(keys.Key) : ByteString.Empty,
         OtherKey = error.Keys is { } apart ? UnsafeByteOperations.UnsafeWrap(apart.Other) : ByteString.Empty,
@@ -70,6 +72,8 @@ internal static class Errors
         CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
         RequiredClusterVersion = error.RequiredClusterVersion,
         NeedsSmallerRequest = ErrorReasons.NeedsSmallerRequest(error),
+        Index = error.Index.Length > 0 ? error.Index : null,
+        IndexValues = error.IndexValues.Length > 0 ? error.IndexValues : null,
     };
 
     /// <summary>The exception keeps the error itself, which <see cref="Of"/> returns within this process.</summary>
