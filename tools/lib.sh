@@ -24,6 +24,12 @@ every_range=(--prefix bench/ --prefix job/ --prefix page/ --prefix visit/)
 unshare=(unshare)
 [ "$(id -u)" -eq 0 ] || unshare+=(--map-root-user)
 
+# skip_part TEXT: reports a part of a release that this machine cannot build. In CI and for a release, that is a failure.
+skip_part() {
+  echo "Skipped $1." >&2
+  [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || { echo "Nothing may be skipped, because KVSTORE_REQUIRE_INTEROP is set." >&2; exit 1; }
+}
+
 need_sdk() {
   command -v dotnet >/dev/null || { echo "The .NET 10 SDK is missing: dotnet is not on the PATH (https://dotnet.microsoft.com/download)." >&2; exit 1; }
   dotnet --version >/dev/null 2>&1 || { echo "The .NET 10 SDK is missing; installed are: $(dotnet --list-sdks | cut -d' ' -f1 | paste -sd' ')" >&2; exit 1; }

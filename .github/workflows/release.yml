@@ -14,25 +14,88 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
-  draft:
+  build:
     needs: test
-    runs-on: ubuntu-22.04 # Native programs need a glibc at least as new as the build machine's.
-    timeout-minutes: 30
-    permissions:
-      contents: write
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    # Native programs need a glibc at least as new as the one that they were built with. This image fixes it at 2.35.
+    container: ubuntu:22.04
+    timeout-minutes: 45
+    env:
+      KVSTORE_REQUIRE_INTEROP: 1 # A part whose tools are missing fails the release.
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates clang curl git libicu70 zlib1g-dev
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check that the tag names this version
+        run: grep -F "<Version>${GITHUB_REF_NAME#v}</Version>" Directory.Build.props
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      # The packages are the same on every platform, so the other runner builds only its archive.
+      - if: runner.arch == 'X64'
+        uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - if: runner.arch == 'X64'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: runner.arch == 'X64'
+        run: bash tests/clients/install-tools.sh && tools/pack
+      - if: runner.arch != 'X64'
+        run: tools/archive
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-packages-${{ runner.arch }}
+          path: |
+            artifacts/packages/*
+            !artifacts/packages/SHA256SUMS
+          if-no-files-found: error
+
+  image:
+    needs: test
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-dotnet@v4
+      - name: Build the image, and save it for docker load
+        shell: bash
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          docker build --tag "kvstore:$version" .
+          docker run --rm "kvstore:$version" --version
+          docker save "kvstore:$version" | gzip >"kvstore-image-$version-$(uname -m).tar.gz"
+      - uses: actions/upload-artifact@v4
         with:
-          global-json-file: global.json
-      - name: Check that the tag names this version
-        run: grep -F "<Version>${GITHUB_REF_NAME#v}</Version>" Directory.Build.props
-      - name: Install the build backend of the Python SDK
-        run: python3 -m pip install --disable-pip-version-check --user "flit_core>=3.8,<5"
-      - run: tools/pack
+          name: release-image-${{ runner.arch }}
+          path: kvstore-image-*.tar.gz
+          if-no-files-found: error
+
+  draft:
+    needs: [build, image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: release-*
+          merge-multiple: true
       - name: Create a draft release
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." artifacts/packages/*
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sums=$(sha256sum -- *)
+          echo "$sums" >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*

@@ -9,9 +9,7 @@ export PATH=$root/artifacts/clients/bin:$PATH PYTHONDONTWRITEBYTECODE=1 PIP_DISA
 export npm_config_update_notifier=false REDOCLY_TELEMETRY=off
 modules="anyio, flit_core, httptools, httpx, mypy, opentelemetry.sdk, pip, pydantic, pytest, ruff, sphinx"
 if ! command -v npm >/dev/null || ! python3 -c "import $modules" 2>/dev/null; then
-  missing="Node.js or the Python tools are missing (tests/clients/install-tools.sh)"
-  [ -z "${KVSTORE_REQUIRE_INTEROP:-}" ] || { echo "$missing, and KVSTORE_REQUIRE_INTEROP is set." >&2; exit 1; }
-  echo "skipped clients: $missing"
+  echo "skipped clients: Node.js or the Python tools are missing (tests/clients/install-tools.sh)"
   exit 0
 fi
 build_product

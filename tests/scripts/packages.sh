@@ -185,4 +185,7 @@ fi
 
 quietly dotnet tool install kvctl --version $version --tool-path tool
 [ "$(tool/kvctl get user/1)" = ada ]
+for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt; do
+  [ -s "tool/.store/kvctl/$version/kvctl/$version/$file" ] || { echo "the package of kvctl lacks $file"; exit 1; }
+done
 echo "= kvctl as a tool"

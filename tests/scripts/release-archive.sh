@@ -17,3 +17,9 @@ tar xzf kvstore-*.tar.gz -C installed --strip-components=1
 [ "$(installed/kvctl --version)" = "$("$kvctl" --version)" ] || fail "kvctl in the archive does not run"
 for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done
 diff -r "$root/src/KvStore.Protocol/Protos/kvstore/v1" installed/protos/kvstore/v1 || fail "the archive lacks the .proto files of the gRPC API"
+
+mkdir broken
+printf '#!/bin/sh\nexit 1\n' >broken/node
+chmod +x broken/node
+! PATH=$home/broken:$PATH KVSTORE_REQUIRE_INTEROP=1 "$root/clients/pack" partial 2>errors || fail "a release can omit the npm package"
+grep -q "^Skipped the TypeScript SDK" errors || fail "the missing part is not named: $(cat errors)"

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Installs the foreign gRPC implementations that the interop tests talk to. Run as root; does nothing where all is there.
-#   apt: Python's grpcio (C-core) and protobuf, protoc and its gRPC plugin       npm: @grpc/grpc-js, into artifacts/interop/node
-# And what the fault tests need to drop packets between nodes: nftables, iproute2.
+# Installs the other gRPC implementations that the interoperability tests use: Python's grpcio from Debian, and
+# @grpc/grpc-js into artifacts/interop/node. It also installs the system tools that the test scripts need. Run it as root.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 
-packages=(python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc nftables iproute2)
+packages=(python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc nftables iproute2 curl xz-utils zstd)
+command -v systemd-analyze >/dev/null || packages+=(systemd)
 command -v node >/dev/null && command -v npm >/dev/null || packages+=(nodejs npm)
 missing=()
 for package in "${packages[@]}"; do

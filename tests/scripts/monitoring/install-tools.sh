@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Fetches the programs that the machine lacks and that check config/ and the workflows, show the alerts or serve S3. Into artifacts/monitoring, where nothing starts by itself: Prometheus with its promtool from Debian's package,
-# docker-compose, actionlint and SeaweedFS from conda-forge, where micromamba is installed. Run as root, it installs strace too, and fetches apt's lists if there are none.
+# Installs the programs that check config/ and the workflows, evaluate the alerts or serve S3 into artifacts/monitoring,
+# unless the machine has them. They come from Debian and conda-forge. No service is started. As root, it also installs strace.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 bin=$root/artifacts/monitoring/bin
@@ -26,6 +26,11 @@ fi
 if missing actionlint && command -v micromamba >/dev/null; then
   micromamba create -y -q -p "$PWD/conda" -c conda-forge --no-deps actionlint
   mv conda/bin/actionlint "$bin"
+  rm -r conda
+fi
+if missing kubectl && command -v micromamba >/dev/null; then
+  micromamba create -y -q -p "$PWD/conda" -c conda-forge --no-deps kubernetes-client
+  mv conda/bin/kubectl "$bin"
   rm -r conda
 fi
 if missing weed && command -v micromamba >/dev/null; then
