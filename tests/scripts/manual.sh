@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Every command and piece of C# of the manual, taken out of its pages: each page's blocks of `sh` run in one shell and on one cluster, as if somebody pasted them. A comment behind a command can be a promise:
-#   # => TEXT       it prints that: lines with ", " between them, tabs as blanks
-#   exit code N     it ends with N
-#   until Ctrl-C    it prints something, and ends with 0 when it is interrupted
-# Commands in the text of a page, and long runs, are only checked for options that exist.
+# Runs the commands and C# snippets of the manual. The `sh` blocks run in one shell, as if a reader had pasted them,
+# beginning with the ten pages for newcomers in their order. A comment after a command can state its result:
+#   # => TEXT       The command prints TEXT. Lines are joined by ", ", and tabs are shown as spaces.
+#   exit code N     The command exits with N.
+#   until Ctrl-C    The command prints something, and exits with 0 when it is interrupted.
+# For long runs, and for commands in the text of a page, the script only checks that their options exist.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -27,7 +28,7 @@ home=$(mktemp -d)
 checkout=$home/kvstore
 mkdir -p "$checkout" "$home/bin"
 trap 'for cluster in .kvstore regions-demo; do "$kvctl" local down --wipe --directory "$checkout/$cluster" >/dev/null 2>&1 || true; done; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
-# The same files in a folder of its own, where tools/up puts its data.
+# tools/up stores its data in the checkout, so the commands run in a temporary one that links to the real files.
 for entry in "$root"/* "$root"/.[a-z]*; do
   case $(basename "$entry") in .git|.kvstore|.bench*) ;; *) ln -s "$entry" "$checkout/" ;; esac
 done
@@ -42,29 +43,29 @@ fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 # gives its own share of CPU time, so that the tests beside them cannot starve them.
 run_snippets() { setsid --wait "$snippets" "$@"; }
 
-# What runs elsewhere: the command, and where.
+# elsewhere COMMAND: true if this script does not run the command. Each line names the reason or the test that runs it.
 elsewhere() {
   case $1 in
-    tools/test*) ;;                                            # what runs this script
+    tools/test*) ;;                                            # It runs this script.
     "tools/up --native"*) ;;                                   # tools/test --all builds the same programs
-    tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # minutes on a machine that does nothing else
+    tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # These need minutes on an idle machine.
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh
     docker*|*localhost:8301*) ;;                               # container.sh
-    *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
-    grpcurl*) ! command -v grpcurl >/dev/null ;;               # where it is installed; what it asks for, KvStore.Grpc.Tests do
-    etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;; # where it is installed
-    *"--plant"*) ;;                                            # planted-bugs.sh, and the group "planted" of the next line
+    *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # These run only if they are installed.
+    grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
+    etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
+    *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted
     "tools/jepsen suite"*) ;;                                  # tools/test --all
     *) return 1 ;;
   esac
 }
 
-# options_exist COMMAND: a run on real processes that has all it needs but a server; a simulation of a second.
+# options_exist COMMAND: a fault run must fail only for its missing server, and a simulation is cut to one second.
 options_exist() {
   local words code=0
   read -ra words <<<"$1"
   case $1 in
-    *[A-Z]*) return ;; # stands for something, such as FILE
+    *[A-Z]*) return ;; # The command has a placeholder, such as FILE.
     "tools/soak simulation"*) return ;; # simulation.sh is its short form
     tools/simulate\ metamorphic*) for i in "${!words[@]}"; do [ "${words[i]}" != --runs ] || words[i + 1]=1; done ;;
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
@@ -79,7 +80,7 @@ options_exist() {
   esac
 }
 
-# until_interrupted COMMAND: somebody writes until it has said something.
+# until_interrupted COMMAND: writes a key until the command prints something, and then interrupts it.
 until_interrupted() {
   local pid code=0
   : >"$home/out"
@@ -93,14 +94,14 @@ until_interrupted() {
   [ $code -eq 0 ] || fail "exit code $code after an interrupt: $1"
 }
 
-# run_command COMMAND COMMENT: in this shell, so that the next one has its variables.
+# run_command COMMAND COMMENT: runs it in this shell, so that later commands see its variables.
 run_command() {
   local command=$1 comment=$2 code=0 expected=0 printed
   elsewhere "$command" && return
   case $command in tools/jepsen*|tools/soak*|tools/simulate*) options_exist "$command"; return ;; esac
   case $comment in *"until Ctrl-C"*) until_interrupted "$command"; return ;; esac
   [[ $comment =~ exit\ code\ ([0-9]+) ]] && expected=${BASH_REMATCH[1]}
-  # No package can be fetched in here.
+  # dotnet run would restore packages, which the network namespace prevents.
   command=$(sed -E 's|dotnet run -c Release --project (tools/([a-z]+)) --|\1/bin/Release/net10.0/\2|' <<<"$command")
   { eval "$command"; } </dev/null >"$home/out" 2>"$home/err" || code=$?
   [ $code -eq "$expected" ] || fail "exit code $code: $command"
@@ -115,7 +116,7 @@ run_command() {
   commands=$((commands + 1))
 }
 
-# run_blocks: what stands between ```sh and ``` of the page, one whole command after the other.
+# run_blocks: runs the commands of the page's sh blocks one by one. A command can have several lines.
 run_blocks() {
   local line command="" comment
   while IFS= read -r line <&3; do
@@ -130,10 +131,34 @@ run_blocks() {
   [ -z "$command" ] || fail "no whole command: $command"
 }
 
+# run_first_program: the first snippet of the .NET client's page prints a key of the previous page, and keeps watching.
+run_first_program() {
+  local pid
+  : >"$home/out"
+  "$snippets" first-program >"$home/out" 2>"$home/err" & pid=$!
+  until grep -qx 'user/1 = ada' "$home/out"; do
+    kill -0 $pid 2>/dev/null || fail "the program has exited"
+    "$kvctl" get user/1 >/dev/null || fail "the previous page has not left the key user/1"
+  done
+  kill $pid
+  wait $pid || true
+}
+
 cd "$checkout"
 commands=0
+first_pages=""
+if [ $# -eq 0 ]; then
+  first_pages=$(sed -nE 's|^[0-9]+\. [^(]*\(([^)]*)\).*|docs/\1|p' "$root/docs/README.md")
+  [ "$(wc -l <<<"$first_pages")" -eq 10 ] || { echo "docs/README.md does not list ten pages"; exit 1; }
+fi
+# Nothing is started or reset between these pages, because a reader would not do so either.
+for page in $first_pages; do
+  run_blocks
+  [ "$page" != docs/start/client.md ] || run_first_program
+done
+tools/down --wipe >"$home/out" 2>"$home/err"
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
-  case $page in docs/operating/three-nodes.md) continue ;; esac # three-nodes.sh
+  ! grep -qxF "$page" <<<"$first_pages" || continue
   case $page in docs/operating/containers.md) continue ;; esac # container.sh
   case $page in docs/operating/kubernetes.md) continue ;; esac # chart.sh
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The three nodes of docs/operating/three-nodes.md, pasted as they stand there, in a network namespace of their own: all serve, one file with units is the
-# configuration of each, and each raises its limit of open files.
+# Starts the three nodes of docs/operating/three-nodes.md with the page's own commands, in a new network namespace. All
+# must accept the shared configuration file, become ready, and raise their limit of open files.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -12,7 +12,7 @@ unset KVSTORE_ALONE KVSTORE_SERVER
 ip link set lo up
 home=$(mktemp -d)
 trap '{ kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
-sed -n '/^```sh$/,/^```$/p' "$root/docs/operating/three-nodes.md" | sed '/^```/d' >"$home/pasted"
+sed -n '/^```sh$/,/^```$/p; /^```$/q' "$root/docs/operating/three-nodes.md" | sed '/^```/d' >"$home/pasted"
 [ -s "$home/pasted" ] || { echo "docs/operating/three-nodes.md has no commands"; exit 1; }
 mkdir "$home/bin"
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
@@ -20,19 +20,20 @@ printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 export HOME=$home PATH=$home/bin:$PATH
 cd "$home"
-# Less than a node may have: it takes what it can get.
+# A node must raise this soft limit to the hard one.
 ulimit -Sn 512
 # shellcheck disable=SC1091
 . ./pasted >log 2>&1
 for node in 1 2 3; do
-  until curl -sf http://127.0.0.1:730$node/readyz >/dev/null; do
-    [ "$(jobs -rp | wc -l)" -eq 3 ] || { echo "a node has ended"; cat log; exit 1; }
+  until curl -sf http://127.0.0.1:731$node/readyz >/dev/null; do
+    [ "$(jobs -rp | wc -l)" -eq 3 ] || { echo "a node has ended"; cat log node-*.log; exit 1; }
     read -rt 0.1 <> <(:) || true
   done
   [ -f "$home/kvstore-$node/IDENTITY" ] || { echo "node $node keeps its data elsewhere"; exit 1; }
 done
+export KVCTL_ENDPOINTS=127.0.0.1:7111
 [ "$(kvctl put a 1)" = "revision 1" ] && [ "$(kvctl get a --quorum)" = 1 ]
 for node in $(jobs -p); do
   awk '/^Max open files/ && $4 != $5 { print "a node may open " $4 " files and did not ask for " $5; exit 1 }' "/proc/$node/limits"
 done
-! grep -E "fail:|in the configuration" log
+! grep -E "fail:|in the configuration" log node-*.log

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# usage: build-snippets.sh DIRECTORY    makes a program there of all pieces of C# in the manual, each as it stands; it runs those that end by themselves against 127.0.0.1:7101.
+# Compiles all C# snippets of the manual, unchanged, into one program, which runs those that terminate against 127.0.0.1:7101.
+# usage: build-snippets.sh DIRECTORY
 # A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
@@ -62,6 +63,7 @@ for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
     call="await $namespace.Snippet$count.RunAsync(args);"$'\n'
     case $page:$code in
       docs/guide/recipes.md:*) ;; # RecipePageTests runs these.
+      docs/start/client.md:*WatchAsync*) first=$call ;;
       *WatchAsync*|*"Run()"*) ;;
       *Password*) as_user+=$call ;;
       *) calls+=$call ;;
@@ -69,6 +71,6 @@ for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
   done < <(sed -n '/^```csharp$/,/^```$/p' "$page" | sed '/^```csharp$/d; s/^```$/\x00/')
 done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
-# Those of a user run by themselves, on the cluster that their page has made.
-{ echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
+# The first program and the snippets that sign in run separately, on the cluster that their page has prepared.
+{ echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
 dotnet build "$1" -c Release -v q -nologo -clp:NoSummary -o "$1/out" >"$1/log" 2>&1 || { grep -E 'error' "$1/log" | sort -u; exit 1; }
