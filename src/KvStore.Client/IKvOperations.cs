@@ -1,3 +1,4 @@
+using KvStore.Client.Indexes;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client;
@@ -11,6 +12,9 @@ public interface IKvOperations
 {
     /// <inheritdoc cref="KvClient.Serializer"/>
     IKvSerializer Serializer => KvJsonSerializer.Default;
+
+    /// <inheritdoc cref="KvKeyspace.Indexes"/>
+    IKvIndexes Indexes => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Indexes)}.");
 
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
     ValueTask<KvEntry?> GetAsync(KvBytes key, KvReadOptions? options = null,

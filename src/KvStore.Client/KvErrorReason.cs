@@ -20,7 +20,7 @@ public enum KvErrorReason
     DuplicateKey = 6,
     /// <summary>A JSON Patch, or a put that keeps the current value or lease, found no key.</summary>
     KeyNotFound = 7,
-    /// <summary>The lease, user, role or numbered key to be created exists, or the cluster has users.</summary>
+    /// <summary>The lease, user, role, index or numbered key to be created exists, or the cluster has users.</summary>
     AlreadyExists = 8,
     /// <summary>The client's certificate does not name a user of the cluster.</summary>
     UnknownUser = 9,
@@ -62,4 +62,12 @@ public enum KvErrorReason
     TooManyPatchOperations = 49,
     /// <summary>The updates of a transaction would process more than 16 MiB.</summary>
     UpdatesTooLarge = 50,
+    /// <summary>Another record has the same values in a unique index.</summary>
+    UniqueViolation = 70,
+    /// <summary>An indexed value is not JSON, has a field of the wrong type, or exceeds a limit.</summary>
+    NotIndexable = 71,
+    /// <summary>The index is being built or dropped, or its build has failed.</summary>
+    IndexNotReady = 72,
+    /// <summary>The prefix has no index of this name.</summary>
+    IndexNotFound = 73,
 }

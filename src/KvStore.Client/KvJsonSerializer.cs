@@ -54,12 +54,14 @@ public sealed class KvJsonSerializer : IKvSerializer
         _contracts ??= ContractsOf(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
     /// <inheritdoc/>
-    public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>());
+    public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, GetTypeInfo<T>());
 
     /// <inheritdoc/>
-    public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span, TypeInfo<T>());
+    public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span, GetTypeInfo<T>());
 
-    private JsonTypeInfo<T> TypeInfo<T>() => (JsonTypeInfo<T>?)Contracts.Find(typeof(T))
+    /// <summary>Returns the JSON contract with which a type is stored, including the names of its members.</summary>
+    /// <exception cref="NotSupportedException">The serializer has no metadata for the type.</exception>
+    public JsonTypeInfo<T> GetTypeInfo<T>() => (JsonTypeInfo<T>?)Contracts.Find(typeof(T))
         ?? throw new NotSupportedException(
             $"The serializer has no JSON metadata for {typeof(T)}. Add [JsonSerializable] for that type to a "
             + "JsonSerializerContext, and set KvClientOptions.Serializer to a KvJsonSerializer with that context.");

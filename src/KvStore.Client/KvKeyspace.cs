@@ -1,5 +1,7 @@
 using Google.Protobuf;
+using KvStore.Client.Indexes;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Indexes;
 using KvStore.Client.Internal.Keys;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Snapshots;
@@ -44,6 +46,9 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <inheritdoc cref="KvClient.Serializer"/>
     public IKvSerializer Serializer => _client.Serializer;
 
+    /// <summary>The secondary indexes of the keyspace.</summary>
+    public IKvIndexes Indexes => field ??= new IndexCalls(this);
+
     /// <summary>Reads a key.</summary>
     /// <returns>The entry, or null if the key does not exist.</returns>
     /// <exception cref="KvCompactedException">The requested revision has been compacted.</exception>
@@ -62,9 +67,7 @@ public sealed class KvKeyspace : IKvKeyspace
         return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
     }
 
-    /// <summary>
-    /// Performs a linearizable get for a transaction. The keyspace of a transaction has no key prefix.
-    /// </summary>
+    /// <summary>Performs a linearizable get for a transaction, whose keyspace has no key prefix.</summary>
     internal ValueTask<TransactionRead> ReadAsync(KvBytes key, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var operation = Begin(OperationKind.Get, key, timeout, cancellationToken);

@@ -17,6 +17,14 @@ public sealed class KvPreconditionFailedException : KvException
     /// </summary>
     public long? CurrentValue { get; init; }
 
+    /// <summary>The name of the index that has caused the error, or null.</summary>
+    public string? Index { get; init; }
+
+    /// <summary>
+    /// For a write with <see cref="KvErrorReason.UniqueViolation"/>, the values that are taken, as a JSON array.
+    /// </summary>
+    public string? IndexValues { get; init; }
+
     /// <inheritdoc/>
     public override bool IsTransient => false;
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Keys;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client;
@@ -13,6 +14,20 @@ public static class KvTransactionExtensions
 
     // An async lambda also converts to the delegates of the other overloads, so those that await a Task come first.
     private const int WithoutTask = -2;
+
+    /// <summary>
+    /// Returns a view of a transaction or a snapshot in which keys are relative to this client's prefix, whichever
+    /// view has started it. A library that keeps its keys under a client can so join its caller's transaction.
+    /// </summary>
+    /// <exception cref="KvInvalidArgumentException">It belongs to another keyspace or cluster.</exception>
+    public static ValueTask<IKvReader> JoinAsync(this IKvOperations keys, IKvReader reader,
+        CancellationToken cancellationToken = default) => JoinedReaders.JoinAsync(keys,
+        reader ?? throw new ArgumentNullException(nameof(reader)), "join", cancellationToken);
+
+    /// <inheritdoc cref="JoinAsync(IKvOperations, IKvReader, CancellationToken)"/>
+    public static ValueTask<IKvTransactionContext> JoinAsync(this IKvOperations keys, IKvTransactionContext transaction,
+        CancellationToken cancellationToken = default) => JoinedReaders.JoinAsync(keys,
+        transaction ?? throw new ArgumentNullException(nameof(transaction)), "join", cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.RunAsync"/>
     public static Task RunAsync(this IKvOperations keys, Func<IKvTransactionContext, Task> body,

@@ -50,9 +50,11 @@ internal static class FailureTranslation
             ErrorCode.FailedPrecondition => new KvPreconditionFailedException(message, outcome, cause)
             {
                 Reason = reason, CurrentValue = failure.CurrentValue,
+                Index = failure.Reported is { Index: not "" and var index } ? index : null,
+                IndexValues = failure.Reported is { IndexValues: not "" and var values } ? values : null,
             },
             ErrorCode.FutureRevision => new KvFutureRevisionException(message, outcome, cause),
-            ErrorCode.NotFound => new KvNotFoundException(message, outcome, cause),
+            ErrorCode.NotFound => new KvNotFoundException(message, outcome, cause) { Reason = reason },
             ErrorCode.QuotaExceeded => new KvQuotaExceededException(message, outcome, cause),
             ErrorCode.Fenced => new KvFencedException(message, outcome, cause),
             ErrorCode.LeaseNotFound => new KvLeaseNotFoundException(message, outcome, cause),

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Keys;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
@@ -84,7 +85,8 @@ public sealed class KvEventStream
         long? expectedVersion = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(events);
-        transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"append to '{Name}'", cancellationToken)
+        ArgumentNullException.ThrowIfNull(transaction);
+        transaction = await JoinedReaders.JoinAsync(_client, transaction, $"append to '{Name}'", cancellationToken)
             .ConfigureAwait(false);
         // Read the stream's version, because this method must return the new version before the transaction commits.
         // Read only the value, without its revision, so that concurrent appends can still be committed in one batch.

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Keys;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
@@ -123,7 +124,8 @@ public sealed class KvWorkQueue
     public async Task<string> EnqueueAsync(IKvTransactionContext transaction, KvBytes payload, TimeSpan delay = default,
         CancellationToken cancellationToken = default)
     {
-        transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"enqueue in '{Name}'", cancellationToken)
+        ArgumentNullException.ThrowIfNull(transaction);
+        transaction = await JoinedReaders.JoinAsync(_client, transaction, $"enqueue in '{Name}'", cancellationToken)
             .ConfigureAwait(false);
         var prefix = NewJobPrefix(delay);
         var id = RecipeNames.DecimalKey(

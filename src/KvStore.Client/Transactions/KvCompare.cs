@@ -10,7 +10,7 @@ namespace KvStore.Client.Transactions;
 /// </summary>
 public sealed partial class KvCompare
 {
-    private KvCompare(V1.Compare message) => Condition = message;
+    internal KvCompare(V1.Compare message) => Condition = message;
 
     internal V1.Compare Condition { get; }
 

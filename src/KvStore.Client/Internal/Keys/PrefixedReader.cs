@@ -5,6 +5,9 @@ internal abstract class PrefixedReader(IKvReader stored, KeyPrefix prefix) : IKv
 {
     public IKvSerializer Serializer => stored.Serializer;
 
+    /// <summary>The same reader without the prefix.</summary>
+    public IKvReader Stored => stored;
+
     protected KeyPrefix Prefix => prefix;
 
     public ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default) =>

@@ -7,9 +7,6 @@ namespace KvStore.Client.Internal.Keys;
 internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, KeyPrefix prefix)
     : PrefixedReader(stored, prefix), IKvTransactionContext, IValueReader
 {
-    /// <summary>The same transaction without the prefix.</summary>
-    public IKvTransactionContext Stored => stored;
-
     public int Attempt => stored.Attempt;
 
     public void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null) =>

@@ -20,6 +20,8 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
 
     public KvResumeToken ResumeToken { get; }
 
+    public KvKeyspace Keyspace => _keyspace;
+
     public IKvSerializer Serializer => _keyspace.Serializer;
 
     /// <summary>The covered intervals in key order, each within one range.</summary>

@@ -237,6 +237,32 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         return count;
     }
 
+    /// <summary>Returns the buffered writes in an interval, which a node merges into an index query.</summary>
+    public async ValueTask<List<Protocol.V1.PendingWrite>> GetPendingWritesAsync(KvRange range,
+        CancellationToken cancellationToken)
+    {
+        await ResolveUpdatesAsync(range, cancellationToken).ConfigureAwait(false);
+        var own = WritesWithin(range);
+        foreach (var key in own.AddedKeys.ToList())
+        {
+            var sum = await GetAsync(key, cancellationToken).ConfigureAwait(false);
+            if (sum is { } entry) own.Put(BufferedPut.Of(_keyspace, key, entry.Value, options: null));
+        }
+        return [.. own.ToPendingWrites(range)];
+    }
+
+    /// <summary>Records an index query over an interval of records, with the conditions that validate it.</summary>
+    public void RecordQuery(KvRange records, IEnumerable<Protocol.V1.Compare> conditions)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Reads.Add(records, conditions);
+        }
+    }
+
+    public CancellationToken TokenOf(CancellationToken call) => call.CanBeCanceled ? call : run.Cancellation;
+
     private async IAsyncEnumerable<KvEntry> ReadAsync(KvRange range, KvScanOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -415,8 +441,6 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         if (!Reads.TryFind(key, out var entry)) _uncommitted?.TryGetValue(key, out entry);
         return Writes.TryFind(key, out var put) ? put?.AppliedTo(entry).Entry : entry;
     }
-
-    private CancellationToken TokenOf(CancellationToken call) => call.CanBeCanceled ? call : run.Cancellation;
 
     private void ThrowIfClosed()
     {

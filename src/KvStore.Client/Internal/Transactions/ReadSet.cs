@@ -14,12 +14,16 @@ internal sealed class ReadSet
     private readonly Dictionary<KvBytes, KvEntry?> _keys = [];
     private readonly List<ScannedInterval> _intervals = [];
 
+    /// <summary>The prefixes whose indexes were queried, and the conditions that the nodes returned for them.</summary>
+    private readonly HashSet<KvRange> _queried = [];
+    private readonly HashSet<Compare> _queryConditions = [];
+
     /// <summary>The single keys that the attempt has read.</summary>
     public IEnumerable<KvBytes> Keys => _keys.Keys;
 
     /// <summary>All keys and intervals that the attempt has read.</summary>
     public IEnumerable<KvRange> Footprint =>
-        Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval));
+        Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval)).Concat(_queried);
 
     /// <summary>The keys that were read by gets, with the revision of their last write or 0.</summary>
     public IEnumerable<(KvBytes Key, ulong Revision)> Revisions =>
@@ -45,6 +49,13 @@ internal sealed class ReadSet
         return added;
     }
 
+    /// <summary>Records an index query. Any write of its records may change its result.</summary>
+    public void Add(KvRange records, IEnumerable<Compare> conditions)
+    {
+        _queried.Add(records);
+        _queryConditions.UnionWith(conditions);
+    }
+
     /// <summary>
     /// Merges the reads of another finished attempt into this set. The two sets must not have read different states of
     /// any key.
@@ -57,7 +68,8 @@ internal sealed class ReadSet
             if (_keys.TryAdd(key, entry)) bytes += key.Length;
         foreach (var read in other._intervals) bytes += read.Interval.Start.Length + read.Interval.End.Length;
         _intervals.AddRange(other._intervals);
-        return bytes;
+        _queried.UnionWith(other._queried);
+        return bytes + other._queryConditions.Where(_queryConditions.Add).Sum(each => (long)each.CalculateSize());
     }
 
     /// <summary>Whether the two sets have read different states of a key.</summary>
@@ -66,11 +78,12 @@ internal sealed class ReadSet
 
     /// <summary>Whether the writes change anything that was read.</summary>
     public bool Overlaps(WriteBuffer writes) => Keys.Any(key => writes.TryFind(key, out _))
-        || _intervals.Exists(read => !writes.Within(read.Interval).IsEmpty);
+        || _intervals.Select(read => read.Interval).Concat(_queried).Any(read => !writes.Within(read).IsEmpty);
 
     public IEnumerable<KvCompare> ToConditions() =>
         _keys.Select(read => KvCompare.ModRevision(read.Key).EqualTo(RevisionOf(read.Value)))
-            .Concat(_intervals.Select(read => KvCompare.UnchangedSince(read.Interval, read.Revision)));
+            .Concat(_intervals.Select(read => KvCompare.UnchangedSince(read.Interval, read.Revision)))
+            .Concat(_queryConditions.Select(condition => new KvCompare(condition)));
 
     private static ulong RevisionOf(KvEntry? entry) => entry?.ModRevision ?? 0;
 }

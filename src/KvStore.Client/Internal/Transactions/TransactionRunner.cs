@@ -125,5 +125,6 @@ internal sealed class TransactionRunner(RunSettings run)
     /// separately.
     /// </summary>
     private static bool MayResultFromStaleReads(KvException refusal) => !refusal.OutcomeUnknown
-        && refusal is KvInvalidArgumentException or KvPermissionDeniedException or KvLeaseNotFoundException;
+        && refusal is KvInvalidArgumentException or KvPermissionDeniedException or KvLeaseNotFoundException
+            or { Reason: KvErrorReason.UniqueViolation or KvErrorReason.NotIndexable };
 }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.Client.Internal.Updates;
 using KvStore.Client.Transactions;
 
@@ -120,6 +121,20 @@ internal sealed class WriteBuffer
         // The nodes refuse these deletes if a numbered put has created their keys.
         foreach (var (key, put) in _keys)
             if (put is null && Updates.IsDeletedLater(key)) yield return KvOperation.Delete(key);
+    }
+
+    /// <summary>
+    /// Returns the writes of a copy from <see cref="Within"/> that has no increments. The deleted intervals come first,
+    /// because the writes of single keys override them.
+    /// </summary>
+    public IEnumerable<Protocol.V1.PendingWrite> ToPendingWrites(KvRange within)
+    {
+        foreach (var interval in _deleted.Select(each => KeyIntervals.Overlap(each, within)).OfType<KvRange>())
+            yield return new() { Key = Wrap(interval.Start), End = Wrap(interval.End) };
+        foreach (var (key, put) in _keys)
+            yield return put is null ? new() { Key = Wrap(key) } : new() { Key = Wrap(key), Value = Wrap(put.Value) };
+
+        static ByteString Wrap(KvBytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
     }
 
     /// <returns>The combined put. It is null if an increment would fail, or if a put would overwrite an increment and

@@ -1,0 +1,246 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Client.Indexes;
+using KvStore.Client.Internal.Keys;
+using KvStore.Client.Internal.Transactions;
+using KvStore.Client.Transactions;
+using KvStore.Protocol.V1;
+using IndexesClient = KvStore.Protocol.V1.Indexes.IndexesClient;
+
+namespace KvStore.Client.Internal.Indexes;
+
+/// <summary>The calls of kvstore.v1.Indexes. All are idempotent, and any node serves them.</summary>
+internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
+{
+    /// <summary>The longest time for which a node delays its response while an index is built or dropped.</summary>
+    private const uint WaitMilliseconds = 5000;
+    private const int ProblemsMax = 1000;
+
+    private readonly RetryingCalls _calls = new(keyspace.Client);
+    private readonly TimeSpan _timeout = keyspace.Client.Options.Timeout;
+
+    private delegate AsyncUnaryCall<T> Call<T>(IndexesClient node, CallOptions options);
+
+    public async Task<KvIndexStatus> CreateAsync(KvIndexDefinition index, IProgress<KvIndexStatus>? progress,
+        CancellationToken cancellationToken)
+    {
+        var status = await CreateAsync(index, WaitMilliseconds, cancellationToken).ConfigureAwait(false);
+        while (status.State == KvIndexState.Building)
+        {
+            progress?.Report(status);
+            status = await DescribeAsync(NameOf(index.Prefix, index.Name), WaitMilliseconds, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        if (status.State == KvIndexState.Ready && status.Definition.Equals(index)) return status;
+        var (cause, reason) = status.Failure is not { } failure
+            ? ("it was dropped during its build.", KvErrorReason.IndexNotReady)
+            : ($"{failure.Message.TrimEnd('.')}. Change or delete the record and create the index again, or drop it.",
+                failure.Kind == KvIndexProblemKind.Duplicate
+                    ? KvErrorReason.UniqueViolation : KvErrorReason.NotIndexable);
+        throw new KvPreconditionFailedException($"The index '{index.Name}' was not built: {cause}")
+        {
+            Reason = reason, Index = index.Name,
+        };
+    }
+
+    public Task<KvIndexStatus> BeginCreateAsync(KvIndexDefinition index, CancellationToken cancellationToken) =>
+        CreateAsync(index, waitMilliseconds: 0, cancellationToken);
+
+    public Task<KvIndexStatus> DescribeAsync(KvBytes prefix, string name, CancellationToken cancellationToken) =>
+        DescribeAsync(NameOf(prefix, name), waitMilliseconds: 0, cancellationToken);
+
+    public async Task<IReadOnlyList<KvIndexStatus>> ListAsync(KvBytes prefix, CancellationToken cancellationToken)
+    {
+        var request = new ListIndexesRequest { Keyspace = keyspace.Name, Prefix = Stored(prefix) };
+        try
+        {
+            var list = await ReadAsync("list", request.Prefix, (node, call) => node.ListAsync(request, call),
+                cancellationToken).ConfigureAwait(false);
+            return [.. list.Indexes.Select(StatusOf)];
+        }
+        catch (KvPreconditionFailedException e) when (e.Reason == KvErrorReason.ClusterVersionTooLow)
+        {
+            // A cluster with a node of an earlier release has no indexes.
+            return [];
+        }
+    }
+
+    public Task<KvPage<KvEntry>> QueryAsync(KvBytes prefix, string name, KvIndexQuery? query,
+        CancellationToken cancellationToken) =>
+        ReadPageAsync(attempt: null, NameOf(prefix, name), query ?? new(), cancellationToken);
+
+    public async Task<KvPage<KvEntry>> QueryAsync(IKvTransactionContext transaction, KvBytes prefix, string name,
+        KvIndexQuery? query, CancellationToken cancellationToken)
+    {
+        var attempt = await AttemptOfAsync(transaction, cancellationToken).ConfigureAwait(false);
+        return await ReadPageAsync(attempt, NameOf(prefix, name), query ?? new(), attempt.TokenOf(cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    public Task<long> CountAsync(KvBytes prefix, string name, KvIndexQuery? query,
+        CancellationToken cancellationToken) =>
+        ReadCountAsync(attempt: null, NameOf(prefix, name), query ?? new(), cancellationToken);
+
+    public async Task<long> CountAsync(IKvTransactionContext transaction, KvBytes prefix, string name,
+        KvIndexQuery? query, CancellationToken cancellationToken)
+    {
+        var attempt = await AttemptOfAsync(transaction, cancellationToken).ConfigureAwait(false);
+        return await ReadCountAsync(attempt, NameOf(prefix, name), query ?? new(), attempt.TokenOf(cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    public Task<KvIndexVerification> VerifyAsync(KvBytes prefix, string name, CancellationToken cancellationToken) =>
+        VerifyAsync(new VerifyIndexRequest { Index = NameOf(prefix, name) }, cancellationToken);
+
+    public Task<KvIndexVerification> RepairAsync(KvBytes prefix, string name, CancellationToken cancellationToken) =>
+        VerifyAsync(new VerifyIndexRequest { Index = NameOf(prefix, name), Repair = true }, cancellationToken);
+
+    public async Task<bool> DropAsync(KvBytes prefix, string name, CancellationToken cancellationToken)
+    {
+        var request = new DropIndexRequest { Index = NameOf(prefix, name), WaitMs = WaitMilliseconds };
+        for (var existed = false; ;)
+        {
+            var drop = await ChangeAsync("drop", (node, call) => node.DropAsync(request, call), cancellationToken)
+                .ConfigureAwait(false);
+            existed |= drop.Existed;
+            if (drop.Done) return existed;
+        }
+    }
+
+    private async Task<KvIndexStatus> CreateAsync(KvIndexDefinition index, uint waitMilliseconds,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(index);
+        var request = new CreateIndexRequest
+        {
+            Definition = index.WithPrefix(Stored(index.Prefix).Memory).ToWire(keyspace.Name), WaitMs = waitMilliseconds,
+        };
+        return StatusOf(await ChangeAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
+            .ConfigureAwait(false));
+    }
+
+    private async Task<KvIndexStatus> DescribeAsync(IndexName index, uint waitMilliseconds,
+        CancellationToken cancellationToken)
+    {
+        var request = new DescribeIndexRequest { Index = index, WaitMs = waitMilliseconds };
+        return StatusOf(await ReadAsync("describe", index.Prefix, (node, call) => node.DescribeAsync(request, call),
+            cancellationToken).ConfigureAwait(false));
+    }
+
+    private async Task<KvPage<KvEntry>> ReadPageAsync(ClientTransactionAttempt? attempt, IndexName index,
+        KvIndexQuery query, CancellationToken cancellationToken)
+    {
+        if (query.Size < 1)
+            throw new KvInvalidArgumentException($"The page size must be at least 1, but it is {query.Size}.");
+        var records = KvRange.Prefix(index.Prefix.Memory);
+        var request = new QueryIndexRequest
+        {
+            Index = index, Filter = IndexFilters.Of(query), Descending = query.Order == KvScanOrder.Descending,
+            Limit = (uint)query.Size, Cursor = query.Cursor ?? "",
+            Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
+        };
+        while (true)
+        {
+            var page = await ReadAsync("query", index.Prefix, (node, call) => node.QueryAsync(request, call),
+                cancellationToken).ConfigureAwait(false);
+            attempt?.RecordQuery(records, page.Conditions.Compares);
+            if (page is { Records.Count: > 0 } or { Cursor: "" })
+                return new([.. page.Records.Select(record => keyspace.Prefix.Strip(KvEntry.From(record)))],
+                    page.Cursor.Length > 0 ? page.Cursor : null);
+            request.Cursor = page.Cursor;
+        }
+    }
+
+    private async Task<long> ReadCountAsync(ClientTransactionAttempt? attempt, IndexName index, KvIndexQuery query,
+        CancellationToken cancellationToken)
+    {
+        var records = KvRange.Prefix(index.Prefix.Memory);
+        var request = new CountIndexRequest
+        {
+            Index = index, Filter = IndexFilters.Of(query),
+            Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
+        };
+        var response = await ReadAsync("count", index.Prefix, (node, call) => node.CountAsync(request, call),
+            cancellationToken, attemptMax: _timeout).ConfigureAwait(false);
+        attempt?.RecordQuery(records, response.Conditions.Compares);
+        return (long)response.Count;
+    }
+
+    private async Task<KvIndexVerification> VerifyAsync(VerifyIndexRequest request, CancellationToken cancellationToken)
+    {
+        var total = new KvIndexVerification(0, 0, 0, 0, []);
+        do
+        {
+            var part = await ReadAsync("verify", request.Index.Prefix, (node, call) => node.VerifyAsync(request, call),
+                cancellationToken, attemptMax: _timeout).ConfigureAwait(false);
+            var problems = total.Problems.Concat(part.Problems.Select(ProblemOf));
+            total = new(total.Records + (long)part.RecordsChecked, total.Entries + (long)part.EntriesChecked,
+                total.ProblemCount + part.Problems.Count, total.RepairedCount + part.Problems.Count(p => p.Repaired),
+                [.. problems.OrderBy(problem => problem.IsRepaired).Take(ProblemsMax)]);
+            request.Cursor = part.Cursor;
+        }
+        while (request.Cursor.Length > 0);
+        return total;
+    }
+
+    private async ValueTask<ClientTransactionAttempt> AttemptOfAsync(IKvTransactionContext transaction,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        var joined = await JoinedReaders.JoinAsync(keyspace, transaction, "index query", cancellationToken)
+            .ConfigureAwait(false);
+        return JoinedReaders.WithoutPrefix(joined) as ClientTransactionAttempt ?? throw new KvInvalidArgumentException(
+            "An index query needs the transaction that RunAsync has passed to its body, not another implementation.");
+    }
+
+    private static async ValueTask<IndexTransaction?> WritesOfAsync(ClientTransactionAttempt? attempt, KvRange records,
+        CancellationToken cancellationToken) => attempt is null ? null : new IndexTransaction
+        {
+            Writes = { await attempt.GetPendingWritesAsync(records, cancellationToken).ConfigureAwait(false) },
+        };
+
+    private IndexName NameOf(KvBytes prefix, string name) => new()
+    {
+        Keyspace = keyspace.Name, Prefix = Stored(prefix), Name = name ?? throw new ArgumentNullException(nameof(name)),
+    };
+
+    private ByteString Stored(KvBytes prefix) =>
+        ByteString.CopyFrom((prefix.Length > 0 ? keyspace.Prefix.Add(prefix) : keyspace.Prefix.Text).Span);
+
+    private KvIndexStatus StatusOf(IndexStatus status)
+    {
+        var stored = KvIndexDefinition.From(status.Definition);
+        return new(stored.WithPrefix(keyspace.Prefix.Strip(stored.Prefix)), (KvIndexState)status.State,
+            (long)status.RecordsIndexed, (long)status.RecordsEstimate,
+            status.Failure is { } failure ? ProblemOf(failure) : null);
+    }
+
+    private KvIndexProblem ProblemOf(IndexProblem problem) => new((KvIndexProblemKind)problem.Kind,
+        Relative(problem.Key), Relative(problem.OtherKey), problem.Message, problem.Repaired);
+
+    private KvBytes Relative(ByteString key) => key.IsEmpty ? default : keyspace.Prefix.Strip(new KvBytes(key.Memory));
+
+    /// <summary>Asks the leader of the first records first, which usually stores the index too.</summary>
+    private Task<T> ReadAsync<T>(string operation, ByteString prefix, Call<T> send, CancellationToken cancellationToken,
+        TimeSpan? attemptMax = null) =>
+        _calls.CallForKeyAsync($"index.{operation}", keyspace.Name, prefix.Memory, _timeout,
+            (invoker, options) => SendAsync(send, invoker, options), cancellationToken, attemptMax);
+
+    private Task<T> ChangeAsync<T>(string operation, Call<T> send, CancellationToken cancellationToken) =>
+        _calls.CallAsync($"index.{operation}", $"index.{operation}", group: 0, _timeout,
+            (invoker, options) => SendAsync(send, invoker, options), cancellationToken);
+
+    private static async Task<T> SendAsync<T>(Call<T> send, CallInvoker invoker, CallOptions options)
+    {
+        try
+        {
+            return await send(new IndexesClient(invoker), options).ResponseAsync.ConfigureAwait(false);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            throw new KvPreconditionFailedException(
+                "The node runs an earlier release, which has no indexes. Upgrade all nodes, and then run "
+                + "'kvctl cluster upgrade'.", KvOutcome.NotApplied, e) { Reason = KvErrorReason.ClusterVersionTooLow };
+        }
+    }
+}
