@@ -65,6 +65,10 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
             {
                 Reason = (NodeErrorReason?)refusal.Update?.Failure ?? ReasonOf(refusal.Cause),
                 CurrentValue = refusal.Update?.CurrentValue,
+                Index = ReasonOf(refusal.Cause) is NodeErrorReason.UniqueViolation or NodeErrorReason.NotIndexable
+                    ? (string)refusal.Find(refusal.Cause)!.Arguments[0].Value : null,
+                IndexValues = refusal.Find(RefusalCode.UniqueViolation) is { Arguments: [_, { Value: byte[] entry }] }
+                    ? StateMachine.Indexes.IndexValues.Describe(entry) : null,
             }
             : new NodeError(code, fallback);
 
@@ -76,6 +80,10 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         RefusalCode.ResultDiscarded => NodeErrorReason.ResultDiscarded,
         RefusalCode.Migrating => NodeErrorReason.Migrating,
         RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
+        RefusalCode.UniqueViolation => NodeErrorReason.UniqueViolation,
+        >= RefusalCode.RecordNotJson and <= RefusalCode.TooManyEntries => NodeErrorReason.NotIndexable,
+        RefusalCode.IndexExists => NodeErrorReason.AlreadyExists,
+        RefusalCode.IndexIsBeingDropped => NodeErrorReason.IndexNotReady,
         _ => NodeErrorReason.Other,
     };
 }

@@ -14,7 +14,7 @@ public readonly record struct ValidatedCommands
         (Bytes, Route, Session, Count) = (bytes, route, session, count);
 
     /// <summary>A serialized <c>kvstore.statemachine.RangeCommands</c>. The buffer must not be modified.</summary>
-    public ReadOnlyMemory<byte> Bytes { get; }
+    public ReadOnlyMemory<byte> Bytes { get; internal init; }
     public RangeRoute Route { get; }
     /// <summary>The client session, or none if the commands do not belong to one.</summary>
     public SessionId Session { get; }
@@ -49,6 +49,9 @@ public readonly record struct ValidatedCommands
     public bool UsesUpdates { get; internal init; }
     /// <summary>Whether any atomic update sets `omit_value`.</summary>
     public bool OmitsValues { get; internal init; }
+    /// <summary>Whether any transaction has a condition on an index, or builds or repairs one.</summary>
+    public bool UsesIndexes { get; internal init; }
+
     /// <summary>Whether any command is a load.</summary>
     public bool UsesLoad { get; internal init; }
     /// <summary>Whether any transaction sets `turn`, the leader's permission to update a contended key next.</summary>

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -133,6 +134,22 @@ public sealed class ClusterMap
     public IReadOnlyList<RangeDescriptor> Ranges { get; }
     /// <summary>The keyspaces, in order of id.</summary>
     public IReadOnlyList<KeyspaceDescriptor> Keyspaces { get; }
+
+    /// <summary>The indexes, in order of id, including those that are being dropped.</summary>
+    internal IReadOnlyList<IndexDescriptor> Indexes => field ??=
+        [.. Keyspaces.Where(each => each.Id.IsIndex).Select(each => new IndexDescriptor(each, Recoveries.Count))];
+
+    internal IndexDescriptor? FindIndex(KeyspaceId id) => Indexes.FirstOrDefault(index => index.Id == id);
+
+    /// <summary>Returns the newest index of this name. Older ones may still exist while they are dropped.</summary>
+    internal IndexDescriptor? FindIndex(KeyspaceId keyspace, ReadOnlySpan<byte> prefix, string name)
+    {
+        for (var i = Indexes.Count - 1; i >= 0; i--)
+            if (Indexes[i].Definition is var found && found.KeyspaceId == keyspace.Value && found.Name == name
+                && found.Prefix.Span.SequenceEqual(prefix))
+                return Indexes[i];
+        return null;
+    }
 
     /// <summary>The range that holds a key; null for an unknown keyspace.</summary>
     public RangeDescriptor? Resolve(KeyspaceId keyspace, ReadOnlySpan<byte> key)

@@ -52,6 +52,10 @@ internal static class ClusterMapChanges
                 PolicyChanges.PlaceGroup(map, command.PlaceGroup),
             ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.Supports(ClusterFeature.SpaceAlarms) =>
                 KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
+            ChangeClusterMap.ChangeOneofCase.CreateIndex when map.Supports(ClusterFeature.Indexes) =>
+                IndexCatalogChanges.Create(map, command.CreateIndex),
+            ChangeClusterMap.ChangeOneofCase.SetIndexProgress when map.Supports(ClusterFeature.Indexes) =>
+                IndexCatalogChanges.SetProgress(map, command.SetIndexProgress),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadPrefixChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),

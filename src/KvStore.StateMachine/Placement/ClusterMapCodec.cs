@@ -110,7 +110,7 @@ internal static class ClusterMapCodec
         SplitAnywhere = keyspace.Colocation == Colocation.Anywhere, Etcd = keyspace.HasOwnGroup,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
         Origin = keyspace.Origin, Quota = keyspace.Quota, Drop = keyspace.Drop,
-        Placement = keyspace.Placement.ToRecord(), SpaceAlarms = { keyspace.SpaceAlarms },
+        Placement = keyspace.Placement.ToRecord(), SpaceAlarms = { keyspace.SpaceAlarms }, Index = keyspace.Index,
     };
 
     private static NodeDescriptor Node(NodeRecord record) =>
@@ -141,6 +141,6 @@ internal static class ClusterMapCodec
         {
             SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)], HasOwnGroup = record.Etcd,
             Origin = record.Origin, Quota = record.Quota, Drop = record.Drop, SpaceAlarms = [.. record.SpaceAlarms],
-            Placement = PlacementPolicy.FromRecord(record.Placement),
+            Placement = PlacementPolicy.FromRecord(record.Placement), Index = record.Index,
         };
 }

@@ -84,6 +84,12 @@ internal static class HandOffRules
             return new(RefusalCode.SplitKeyAtStart, range.Id);
         if (!map.Find(range.Keyspace)!.Sharding.AllowsCutAt(key))
             return new(RefusalCode.SplitKeyInsideUnit);
+        return NewRangeRefusal(map);
+    }
+
+    /// <summary>Why the cluster cannot have another range, or null if it can.</summary>
+    public static Refusal? NewRangeRefusal(ClusterMap map)
+    {
         var splits = map.HandOffs.Count(other => other is { Phase: HandOffPhase.Copying, Kept: not null });
         return map.Ranges.Count + splits < RangesMax
             ? null : new(RefusalCode.TooManyRanges, RangesMax);

@@ -19,7 +19,7 @@ internal static class KeyspaceChanges
     /// <summary>The maximum number of alarms per keyspace. It must never change, because apply checks it.</summary>
     private const int AlarmsMax = 64;
 
-    private const ulong FirstEpoch = 1;
+    public const ulong FirstEpoch = 1;
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
@@ -130,23 +130,28 @@ internal static class KeyspaceChanges
     private static KeyspaceQuota NextQuota(ClusterMap map, KeyspaceId id, ulong bytes, bool isExceeded) =>
         new() { KeyspaceId = id.Value, Version = map.Revision + 1, Bytes = bytes, Exceeded = isExceeded };
 
-    private static MapChange BeginDrop(ClusterMap map, KeyspaceDrop wanted)
+    /// <summary>Begins to drop a keyspace together with its indexes, or a single index.</summary>
+    public static MapChange BeginDrop(ClusterMap map, KeyspaceDrop wanted)
     {
         if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } keyspace)
             return MapChange.None(wanted.KeyspaceId);
         if (KeyspaceRules.IsBuiltIn(keyspace.Id))
             return MapChange.Refused(new(RefusalCode.DropOfBuiltInKeyspace, keyspace.Name));
-        var drop = new KeyspaceDrop
+        var dropped = map.Keyspaces.Where(each => each.Drop is null && (each == keyspace || each.Owner == keyspace.Id))
+            .Select(each => each.Id).ToList();
+        var keyspaces = map.Keyspaces.Select(each => !dropped.Contains(each.Id) ? each : each with
         {
-            KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, RequestId = wanted.RequestId,
-            UnixTimeMs = wanted.UnixTimeMs,
-        };
+            Drop = new KeyspaceDrop
+            {
+                KeyspaceId = each.Id.Value, Name = each.Name, RequestId = wanted.RequestId,
+                UnixTimeMs = wanted.UnixTimeMs,
+            },
+        });
         var handOffs = map.HandOffs.Select(handOff =>
-            handOff.Phase == HandOffPhase.Copying && handOff.Source.Keyspace == keyspace.Id
+            handOff.Phase == HandOffPhase.Copying && dropped.Contains(handOff.Source.Keyspace)
                 ? handOff with { Phase = HandOffPhase.Aborted, AbortReason = LegacyRefusals.AbortedByDrop }
                 : handOff);
-        return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { Drop = drop }), handOffs: [.. handOffs]),
-            keyspace.Id.Value);
+        return MapChange.To(map.Next(keyspaces: [.. keyspaces], handOffs: [.. handOffs]), keyspace.Id.Value);
     }
 
     private static MapChange ConfirmDrop(ClusterMap map, RangesDropped done)
@@ -164,7 +169,7 @@ internal static class KeyspaceChanges
         return MapChange.To(
             map.Next(keyspaces: [.. map.Keyspaces.Where(other => other.Id != keyspace.Id)],
                 ranges: [.. map.Ranges.Where(range => range.Keyspace != keyspace.Id)],
-                dropped: Remember(map.Dropped, drop)),
+                dropped: keyspace.Id.IsIndex ? null : Remember(map.Dropped, drop)),
             done.KeyspaceId);
     }
 
@@ -175,6 +180,6 @@ internal static class KeyspaceChanges
             .Append(before.ForgottenFloor).Max(),
     };
 
-    private static List<KeyspaceDescriptor> Replace(ClusterMap map, KeyspaceDescriptor keyspace) =>
+    public static List<KeyspaceDescriptor> Replace(ClusterMap map, KeyspaceDescriptor keyspace) =>
         [.. map.Keyspaces.Select(other => other.Id == keyspace.Id ? keyspace : other)];
 }

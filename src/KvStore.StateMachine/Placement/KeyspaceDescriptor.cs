@@ -28,6 +28,15 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>The drop that is in progress, or null. The message must not be modified.</summary>
     public KeyspaceDrop? Drop { get; init; }
 
+    /// <summary>The index whose entries the keyspace stores, or null. The message must not be modified.</summary>
+    public IndexRecord? Index { get; init; }
+
+    /// <summary>
+    /// The keyspace whose quota, placement policy and drop apply to this one. For the entries of an index, that is the
+    /// keyspace of the records.
+    /// </summary>
+    public KeyspaceId Owner => Index is null ? Id : new KeyspaceId(Index.Definition.KeyspaceId);
+
     /// <summary>Whether all keys of the keyspace must stay in one range.</summary>
     public bool SplitNever => Colocation == Colocation.Keyspace;
 

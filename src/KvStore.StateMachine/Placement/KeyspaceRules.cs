@@ -17,7 +17,8 @@ internal static class KeyspaceRules
     public static KeyspaceId IdAt(ulong mapRevision) => new(KeyspaceId.System.Value + mapRevision);
 
     /// <summary>The map revision that created the keyspace, or 0 for a built-in keyspace.</summary>
-    public static ulong CreatedAt(KeyspaceId id) => IsBuiltIn(id) ? 0 : id.Value - KeyspaceId.System.Value;
+    public static ulong CreatedAt(KeyspaceId id) =>
+        IsBuiltIn(id) ? 0 : (id.Value & ~KeyspaceId.IndexBit) - KeyspaceId.System.Value;
 
     public static bool IsBuiltIn(KeyspaceId id) => id.Value <= KeyspaceId.System.Value;
 
@@ -40,9 +41,8 @@ internal static class KeyspaceRules
         {
             { Drop: null } => new(RefusalCode.KeyspaceExists, wanted.Name),
             not null => new(RefusalCode.KeyspaceIsBeingDropped, wanted.Name),
-            _ when map.Keyspaces.Count >= KeyspacesMax => new(RefusalCode.TooManyKeyspaces, KeyspacesMax),
-            _ when map.HandOffs.Count(each => each is { Phase: HandOffPhase.Copying, Kept: not null })
-                + map.Ranges.Count >= HandOffRules.RangesMax => new(RefusalCode.TooManyRanges, HandOffRules.RangesMax),
-            _ => null,
+            _ when map.Keyspaces.Count(each => !each.Id.IsIndex) >= KeyspacesMax =>
+                new(RefusalCode.TooManyKeyspaces, KeyspacesMax),
+            _ => HandOffRules.NewRangeRefusal(map),
         };
 }

@@ -14,9 +14,10 @@ internal static class PolicyChanges
     {
         if (map.Find(new KeyspaceId(command.Id)) is not { Drop: null } keyspace)
             return MapChange.Refused(new(RefusalCode.KeyspaceDropped, command.Id));
-        var placed = keyspace with { Placement = PlacementPolicy.FromRecord(command.Placement) };
-        return placed == keyspace ? MapChange.None(command.Id) : MapChange.To(
-            map.Next(keyspaces: [.. map.Keyspaces.Where(other => other.Id != placed.Id), placed]), command.Id);
+        var policy = PlacementPolicy.FromRecord(command.Placement);
+        var placed = map.Keyspaces.Select(each => each.Owner == keyspace.Id ? each with { Placement = policy } : each);
+        return policy == keyspace.Placement
+            ? MapChange.None(command.Id) : MapChange.To(map.Next(keyspaces: [.. placed]), command.Id);
     }
 
     public static MapChange PlaceGroup(ClusterMap map, SetPlacement command)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using KvStore.Shared.Updates;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Refusals;
@@ -19,6 +20,10 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
         _ => code,
     };
 
+    /// <summary>Returns this refusal or the nested one with the given code, or null.</summary>
+    public Refusal? Find(RefusalCode wanted) =>
+        code == wanted ? this : arguments is [.., { Value: Refusal inner }] ? inner.Find(wanted) : null;
+
     /// <summary>The details if the innermost refusal is that of an atomic update, and otherwise null.</summary>
     public UpdateRefusedException? Update => arguments switch
     {
@@ -36,6 +41,7 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
             argument.Value switch
             {
                 Refusal inner => inner.Format(templateOf),
+                byte[] entry when code == RefusalCode.UniqueViolation => IndexValues.Describe(entry),
                 byte[] key => KeyText.Of(key),
                 ulong when code == RefusalCode.UpdateRefused => Update?.Message,
                 ulong flaw when code == RefusalCode.FlawedValue => ValueFlaws.Explain((ValueFlaw)flaw),

@@ -27,6 +27,9 @@ internal readonly struct RefusalArgument
     public static implicit operator RefusalArgument(string? name) => new(name ?? "");
     public static implicit operator RefusalArgument(Refusal inner) => new(inner);
 
+    /// <summary>Converts a key that a caller needs in full.</summary>
+    public static RefusalArgument WholeKey(ReadOnlySpan<byte> key) => new(key.ToArray());
+
     /// <summary>
     /// Converts a key. One byte more than a message shows is kept, so that the message can mark the key as truncated.
     /// </summary>

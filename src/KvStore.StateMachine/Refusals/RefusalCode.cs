@@ -239,4 +239,33 @@ internal enum RefusalCode
     KeyspaceEndUncovered = 918,
     RangesDoNotMeet = 919,
     EmptyRange = 920,
+
+    // The definition of an index
+    InvalidIndexName = 1100,
+    IndexPrefixTooLong = 1101,
+    InvalidFieldCount = 1102,
+    InvalidPointer = 1103,
+    UnknownFieldType = 1104,
+    LowercaseWithoutText = 1105,
+    SeveralArrayFields = 1106,
+    KeyspaceCannotBeIndexed = 1107,
+    IndexExists = 1108,
+    IndexIsBeingDropped = 1109,
+    TooManyIndexes = 1110,
+    TooManyIndexesOnPrefix = 1111,
+
+    // Writes under an indexed prefix. The arguments of codes 1120 to 1123 begin with the index's name and the key.
+    RecordNotJson = 1120,
+    FieldHasWrongType = 1121,
+    EntryTooLarge = 1122,
+    TooManyEntries = 1123,
+    /// <summary>The arguments are the index's name and the key of the entry.</summary>
+    UniqueViolation = 1124,
+    /// <summary>Context for a violation in a build or repair: the keys of the two records.</summary>
+    DuplicateRecords = 1125,
+    TooManyIndexChanges = 1126,
+    EntryIndexWorkFull = 1127,
+    IndexNotMaintained = 1128,
+    InvalidIndexCondition = 1129,
+    WriteToIndex = 1130,
 }

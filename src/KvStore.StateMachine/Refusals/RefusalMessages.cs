@@ -92,6 +92,36 @@ internal static class RefusalMessages
         RefusalCode.KeyspaceStartUncovered => "no range covers the start of keyspace {0}",
         RefusalCode.KeyspaceEndUncovered => "no range covers the end of keyspace {0}",
         RefusalCode.RangesDoNotMeet => "ranges {0} and {1} overlap or leave a gap",
+
+        RefusalCode.InvalidIndexName => "the name of an index must have 1 to {0} ASCII letters, digits, '-' and '_'",
+        RefusalCode.IndexPrefixTooLong => "the prefix of the index is {0} bytes long; the limit is {1}",
+        RefusalCode.InvalidFieldCount => "an index must have 1 to {1} fields, not {0}",
+        RefusalCode.InvalidPointer => "'{0}' is not a JSON Pointer of at most {1} bytes, such as /address/city",
+        RefusalCode.UnknownFieldType => "the field {0} has the unknown type {1}",
+        RefusalCode.LowercaseWithoutText => "the field {0} cannot be converted to lower case, because it is not text",
+        RefusalCode.SeveralArrayFields => "an index can have at most one field that is an array",
+        RefusalCode.KeyspaceCannotBeIndexed => "'{0}' is an etcd keyspace or is internal, so it cannot have indexes",
+        RefusalCode.IndexExists =>
+            "the prefix {1} already has an index '{0}' with a different definition; drop it or choose another name",
+        RefusalCode.IndexIsBeingDropped => "the index '{0}' is being dropped; retry when the drop has finished",
+        RefusalCode.TooManyIndexes => "the cluster has reached the limit of {0} indexes; drop an index first",
+        RefusalCode.TooManyIndexesOnPrefix =>
+            "the keys under {0} have reached the limit of {1} indexes; drop an index first",
+        RefusalCode.RecordNotJson =>
+            "index '{0}': the value of {1} must be JSON with unique member names, and with at most 1 MiB and 64 levels",
+        RefusalCode.FieldHasWrongType => "index '{0}': the field {2} of {1} must be null or have the type {3}",
+        RefusalCode.EntryTooLarge => "index '{0}': an entry of {1} would have {2} bytes; the limit is {3}",
+        RefusalCode.TooManyEntries => "index '{0}': {1} would exceed the limit of {2} entries or {3} bytes per record",
+        RefusalCode.UniqueViolation => "the unique index '{0}' already has a record with the values {1}",
+        RefusalCode.DuplicateRecords => "{0} is a duplicate of {1}: {2}",
+        RefusalCode.TooManyIndexChanges =>
+            "the write would change more than {0} bytes of index entries, or more than {1} bytes of indexed records; "
+            + "write or delete fewer keys at once",
+        RefusalCode.EntryIndexWorkFull => "the indexed records in the same log entry are too large, so retry the write",
+        RefusalCode.IndexNotMaintained => "the group does not maintain index {0} yet, or no longer does",
+        RefusalCode.InvalidIndexCondition =>
+            "index_unchanged: pass the condition of a query unchanged, and not in a nested transaction",
+        RefusalCode.WriteToIndex => "range {0} stores the entries of an index, which clients cannot write",
         _ => LegacyRefusals.TemplateOf(code)
             ?? FormattableString.Invariant($"the command was refused with code {(int)code}; upgrade this node"),
     };

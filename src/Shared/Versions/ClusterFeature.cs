@@ -70,6 +70,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
     public static readonly ClusterFeature EntryUpdates = new(6, "one limit for all updates of a log entry");
+    public static readonly ClusterFeature Indexes = new(6, "an index");
     public static readonly ClusterFeature OmittedValues = new(6, "an update that omits its value");
     /// <summary>
     /// Large results of idempotency keys are reduced to digests, and a split gives each part only its own keys.

@@ -25,6 +25,10 @@ public sealed class ProtoMirrorTests
         ["NonIntegerValue"] = "NonIntegerValue",
     };
 
+    /// <summary>The logged fields that validation refuses in a client's request.</summary>
+    private static readonly (string, string)[] SetByNodes =
+        [("Transaction", "index_repair"), ("TransactionPut", "version")];
+
     public static TheoryData<string> Messages() => [.. Counterparts.Keys];
 
     [Theory]
@@ -34,7 +38,7 @@ public sealed class ProtoMirrorTests
         var logged = ProtoMessage.Read("src/KvStore.StateMachine/Protos/kvstore/statemachine/commands.proto", message);
         var api = ProtoMessage.Read("src/KvStore.Protocol/Protos/kvstore/v1/kv.proto", Counterparts[message]);
         Assert.NotEmpty(logged.Fields);
-        foreach (var (number, field) in logged.Fields)
+        foreach (var (number, field) in logged.Fields.Where(each => !SetByNodes.Contains((message, each.Value.Name))))
         {
             Assert.True(api.Fields.TryGetValue(number, out var counterpart),
                 $"{message}.{field.Name} = {number} is not in the API");

@@ -1,0 +1,30 @@
+namespace KvStore.StateMachine.Indexes;
+
+/// <summary>The limits of indexes. They must never change, because apply checks them.</summary>
+internal static class IndexLimits
+{
+    public const int PerClusterMax = 128;
+
+    /// <summary>The maximum number of indexes that cover one key, including those of shorter prefixes.</summary>
+    public const int PerPrefixMax = 16;
+
+    public const int FieldsMax = 8, NameLengthMax = 63, PrefixBytesMax = 256, PointerBytesMax = 256;
+
+    /// <summary>The maximum size of an entry's key and value together.</summary>
+    public const int EntryBytesMax = 2048;
+
+    /// <summary>The maximum number and the maximum total size of the entries of one record in one index.</summary>
+    public const int EntriesPerRecordMax = 1000, EntryBytesPerRecordMax = 64 << 10;
+
+    /// <summary>
+    /// The maximum size of the entries that one command adds and removes, which must fit into a message between nodes.
+    /// It is large enough for any write of a single record.
+    /// </summary>
+    public const int ChangedBytesMax = 3 << 20;
+
+    /// <summary>
+    /// The maximum size of the old and new values that one command examines, which bounds its time in apply. When the
+    /// commands of a log entry have examined as much, its remaining indexed writes are postponed.
+    /// </summary>
+    public const int ExaminedBytesMax = 64 << 20;
+}

@@ -1,0 +1,36 @@
+using System.Text;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
+
+namespace KvStore.StateMachine.Indexes;
+
+/// <summary>The rules for the definition of an index that do not depend on the cluster.</summary>
+internal static class IndexRules
+{
+    /// <summary>Returns why the definition is invalid, or null if it is valid.</summary>
+    public static Refusal? Problem(IndexDefinition index)
+    {
+        if (index.Name.Length is 0 or > IndexLimits.NameLengthMax
+            || !index.Name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+            return new(RefusalCode.InvalidIndexName, IndexLimits.NameLengthMax);
+        if (index.Prefix.Length > IndexLimits.PrefixBytesMax)
+            return new(RefusalCode.IndexPrefixTooLong, index.Prefix.Length, IndexLimits.PrefixBytesMax);
+        if (index.Fields.Count is 0 or > IndexLimits.FieldsMax)
+            return new(RefusalCode.InvalidFieldCount, index.Fields.Count, IndexLimits.FieldsMax);
+        return index.Fields.Count(field => field.Each) > 1 ? new(RefusalCode.SeveralArrayFields)
+            : index.Fields.Select(Problem).FirstOrDefault(problem => problem is not null);
+    }
+
+    private static Refusal? Problem(IndexField field)
+    {
+        if (Encoding.UTF8.GetByteCount(field.Pointer) > IndexLimits.PointerBytesMax
+            || !FieldPointer.IsValid(field.Pointer))
+            return new(RefusalCode.InvalidPointer,
+                string.Concat(field.Pointer.EnumerateRunes().Take(IndexLimits.PointerBytesMax)),
+                IndexLimits.PointerBytesMax);
+        if (field.Type is < IndexFieldType.Text or > IndexFieldType.Uuid)
+            return new(RefusalCode.UnknownFieldType, field.Pointer, (int)field.Type);
+        return field is { Lowercase: true, Type: not IndexFieldType.Text }
+            ? new(RefusalCode.LowercaseWithoutText, field.Pointer) : null;
+    }
+}

@@ -1,0 +1,127 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using KvStore.Shared.Updates.Json;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Indexes;
+
+/// <summary>
+/// Encodes the values of fields so that their byte order is the order of the values, and no encoded value is a prefix
+/// of another (docs/internals/formats/indexes.md). Entries store these bytes, so the encoding must never change.
+/// </summary>
+internal static class IndexValues
+{
+    private const byte Text = (byte)'s', Integer = (byte)'i', Number = (byte)'f', Boolean = (byte)'b',
+        Time = (byte)'t', Uuid = (byte)'g';
+
+    private const ulong SignBit = 1UL << 63;
+    private const int UuidBytes = 16;
+
+    /// <summary>Encodes one value, or one element of an array. Returns null if it lacks the field's type.</summary>
+    public static byte[]? Encode(IndexField field, ReadOnlySpan<byte> json) =>
+        IndexSchema.Parse(json) is { } parsed ? EncodeParsed(field, parsed.BytesOf(parsed.Root)) : null;
+
+    /// <summary>Like <see cref="Encode"/>, for a value that is known to be JSON and has no surrounding space.</summary>
+    public static byte[]? EncodeParsed(IndexField field, ReadOnlySpan<byte> json) => (field.Type, (char)json[0]) switch
+    {
+        (IndexFieldType.Text, '"') => EncodeText(field, JsonStrings.Decode(json), terminator: [0]),
+        (IndexFieldType.Integer, '-' or (>= '0' and <= '9')) => EncodeInteger(json),
+        (IndexFieldType.Number, '-' or (>= '0' and <= '9')) => EncodeNumber(json),
+        (IndexFieldType.Boolean, 't') => [Boolean, 1],
+        (IndexFieldType.Boolean, 'f') => [Boolean, 0],
+        (IndexFieldType.Time, '"') => Instant.Parse(JsonStrings.Decode(json)) is { } time ? EncodeTime(time) : null,
+        (IndexFieldType.Uuid, '"') => EncodeUuid(JsonStrings.Decode(json)),
+        _ => null,
+    };
+
+    /// <summary>Returns the bytes with which all encoded texts begin that start with a prefix.</summary>
+    /// <exception cref="ArgumentException">The prefix has an unpaired surrogate.</exception>
+    public static byte[] EncodeTextPrefix(IndexField field, string prefix) => EncodeText(field, prefix, terminator: [])
+        ?? throw new ArgumentException("The prefix has an unpaired surrogate.", nameof(prefix));
+
+    /// <summary>Decodes the first values of an entry's key as a JSON array, for messages.</summary>
+    public static string Describe(ReadOnlySpan<byte> entryKey, int valuesMax = IndexLimits.FieldsMax)
+    {
+        var values = new List<string>();
+        while (!entryKey.IsEmpty && values.Count < valuesMax)
+        {
+            var (text, length) = DescribeValue(entryKey[0], entryKey[1..]);
+            values.Add(text);
+            entryKey = entryKey[(1 + length)..];
+        }
+        return $"[{string.Join(',', values)}]";
+    }
+
+    /// <summary>Adds 1 to each byte of UTF-8, which never contains FF, so that 0 can end the text.</summary>
+    private static byte[]? EncodeText(IndexField field, ReadOnlySpan<char> text, ReadOnlySpan<byte> terminator)
+    {
+        // A UTF-16 code unit takes at most 3 bytes, also in lower case.
+        var bytes = new byte[3 * text.Length];
+        var length = 0;
+        while (!text.IsEmpty)
+        {
+            if (Rune.DecodeFromUtf16(text, out var rune, out var units) != OperationStatus.Done) return null;
+            length += (field.Lowercase ? LowerCase.Of(rune) : rune).EncodeToUtf8(bytes.AsSpan(length));
+            text = text[units..];
+        }
+        for (var i = 0; i < length; i++) bytes[i]++;
+        return [Text, .. bytes.AsSpan(0, length), .. terminator];
+    }
+
+    /// <summary>Accepts a fraction of zeros too, because some serializers write 42 as 42.0.</summary>
+    private static byte[]? EncodeInteger(ReadOnlySpan<byte> json)
+    {
+        if (json.IndexOf((byte)'.') is >= 0 and var point && !json[(point + 1)..].ContainsAnyExcept((byte)'0'))
+            json = json[..point];
+        return long.TryParse(json, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var integer)
+            ? EncodeBits(Integer, (ulong)integer ^ SignBit) : null;
+    }
+
+    private static byte[]? EncodeNumber(ReadOnlySpan<byte> json)
+    {
+        var number = double.Parse(json, NumberStyles.Float, CultureInfo.InvariantCulture);
+        var bits = number == 0 ? 0 : BitConverter.DoubleToUInt64Bits(number);
+        return double.IsFinite(number) ? EncodeBits(Number, number < 0 ? ~bits : bits ^ SignBit) : null;
+    }
+
+    private static byte[] EncodeTime(Instant time)
+    {
+        byte[] encoded = [.. EncodeBits(Time, (ulong)time.UnixSeconds ^ SignBit), 0, 0, 0, 0];
+        BinaryPrimitives.WriteInt32BigEndian(encoded.AsSpan(^sizeof(int)), time.Nanoseconds);
+        return encoded;
+    }
+
+    private static byte[]? EncodeUuid(string text) =>
+        text.Length == 2 * UuidBytes + 4 && (text[8], text[13], text[18], text[23]) is ('-', '-', '-', '-')
+        && text.Count(char.IsAsciiHexDigit) == 2 * UuidBytes
+            ? [Uuid, .. Convert.FromHexString(text.Replace("-", "", StringComparison.Ordinal))] : null;
+
+    private static byte[] EncodeBits(byte type, ulong bits)
+    {
+        var encoded = new byte[1 + sizeof(ulong)];
+        encoded[0] = type;
+        BinaryPrimitives.WriteUInt64BigEndian(encoded.AsSpan(1), bits);
+        return encoded;
+    }
+
+    private static (string Json, int Length) DescribeValue(byte type, ReadOnlySpan<byte> bytes)
+    {
+        if (type == Text)
+        {
+            var utf8 = Array.ConvertAll(bytes[..bytes.IndexOf((byte)0)].ToArray(), each => (byte)(each - 1));
+            return (Encoding.UTF8.GetString(JsonStrings.Encode(Encoding.UTF8.GetString(utf8))), utf8.Length + 1);
+        }
+        if (type == Boolean) return (bytes[0] == 0 ? "false" : "true", 1);
+        if (type == Uuid) return ($"\"{new Guid(bytes[..UuidBytes], bigEndian: true)}\"", UuidBytes);
+
+        var signed = (long)(BinaryPrimitives.ReadUInt64BigEndian(bytes) ^ SignBit);
+        if (type == Time)
+            return ($"\"{new Instant(signed, BinaryPrimitives.ReadInt32BigEndian(bytes[sizeof(long)..]))}\"",
+                sizeof(long) + sizeof(int));
+        return (type == Integer ? signed.ToString(CultureInfo.InvariantCulture)
+            : BitConverter.Int64BitsToDouble(signed < 0 ? signed ^ long.MaxValue : signed)
+                .ToString("R", CultureInfo.InvariantCulture), sizeof(long));
+    }
+}

@@ -1,0 +1,87 @@
+using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Records indexes and the progress of their builds in the cluster map. An index is a hidden keyspace, so
+/// <see cref="KeyspaceChanges"/> drops it. Each method returns the id of the index in the result's Number.
+/// </summary>
+internal static class IndexCatalogChanges
+{
+    public static MapChange Create(ClusterMap map, CreateIndex command)
+    {
+        var wanted = command.Definition ?? new IndexDefinition();
+        if (IndexRules.Problem(wanted) is { } problem) return MapChange.Refused(problem);
+        if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } owner)
+            return MapChange.Refused(new(RefusalCode.KeyspaceDropped, wanted.KeyspaceId));
+        if (owner.IsEtcd || owner.Id == KeyspaceId.System || owner.Id.IsIndex)
+            return MapChange.Refused(new(RefusalCode.KeyspaceCannotBeIndexed, owner.Name));
+        if (map.FindIndex(owner.Id, wanted.Prefix.Span, wanted.Name) is { } existing)
+        {
+            if (existing.State == IndexState.Dropping)
+                return MapChange.Refused(new(RefusalCode.IndexIsBeingDropped, wanted.Name));
+            if (!existing.Definition.Equals(wanted))
+                return MapChange.Refused(new(RefusalCode.IndexExists, wanted.Name, wanted.Prefix.Span));
+            if (existing.Id.Value != command.Replaces) return MapChange.None(existing.Id.Value);
+            map = KeyspaceChanges.BeginDrop(map, new KeyspaceDrop { KeyspaceId = command.Replaces }).Map!;
+        }
+        else if (command.Replaces != 0)
+        {
+            // A delayed rebuild must not bring back an index that has been dropped.
+            return MapChange.Refused(new(RefusalCode.IndexIsBeingDropped, wanted.Name));
+        }
+        return (LimitRefusal(map, wanted) ?? HandOffRules.NewRangeRefusal(map)) is { } limit
+            ? MapChange.Refused(limit) : Add(map, owner, wanted);
+    }
+
+    public static MapChange SetProgress(ClusterMap map, IndexProgress progress)
+    {
+        var id = new KeyspaceId(progress.IndexId);
+        if (map.FindIndex(id) is not { State: IndexState.Building, NeedsRebuild: false } index
+            || index.Progress.Equals(progress))
+            return MapChange.None(id.Value);
+        var keyspace = map.Find(id)!;
+        var changed = keyspace with { Index = new IndexRecord(keyspace.Index) { Progress = progress } };
+        return MapChange.To(map.Next(keyspaces: KeyspaceChanges.Replace(map, changed)), id.Value);
+    }
+
+    private static Refusal? LimitRefusal(ClusterMap map, IndexDefinition wanted)
+    {
+        var others = map.Indexes.Where(index => index.State != IndexState.Dropping).ToList();
+        if (others.Count >= IndexLimits.PerClusterMax)
+            return new(RefusalCode.TooManyIndexes, IndexLimits.PerClusterMax);
+
+        // The most indexes cover either the new prefix or a longer one that begins with it.
+        var prefixes = others.Select(index => index.Definition).Where(other => other.KeyspaceId == wanted.KeyspaceId)
+            .Select(other => other.Prefix).ToList();
+        var full = prefixes.Append(wanted.Prefix).FirstOrDefault(longer => longer.Span.StartsWith(wanted.Prefix.Span)
+            && prefixes.Count(prefix => longer.Span.StartsWith(prefix.Span)) >= IndexLimits.PerPrefixMax);
+        return full is null ? null : new(RefusalCode.TooManyIndexesOnPrefix, full.Span, IndexLimits.PerPrefixMax);
+    }
+
+    /// <summary>Adds the index's keyspace, with one range in the group where its records begin.</summary>
+    private static MapChange Add(ClusterMap map, KeyspaceDescriptor owner, IndexDefinition definition)
+    {
+        var number = KeyspaceRules.IdAt(map.Revision + 1);
+        var id = new KeyspaceId(number.Value | KeyspaceId.IndexBit);
+        var keyspace = new KeyspaceDescriptor(id, $"{owner.Name}:{definition.Name}:{number}", Colocation.Anywhere)
+        {
+            Placement = owner.Placement,
+            Index = new IndexRecord
+            {
+                Definition = definition, Progress = new IndexProgress { IndexId = id.Value },
+                Recoveries = (uint)map.Recoveries.Count,
+            },
+        };
+        var range = new RangeDescriptor(new RangeId(map.LastRange.Value + 1), KeyspaceChanges.FirstEpoch,
+            map.Resolve(owner.Id, definition.Prefix.Span)!.Group, id, default, default)
+        {
+            Colocation = keyspace.Colocation,
+        };
+        return MapChange.To(
+            map.Next(keyspaces: [.. map.Keyspaces, keyspace], ranges: [.. map.Ranges, range], lastRange: range.Id),
+            id.Value);
+    }
+}
