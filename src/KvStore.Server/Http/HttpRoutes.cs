@@ -9,10 +9,13 @@ internal static class HttpRoutes
 {
     private const string Keyspace = "keyspaces/{keyspace}", Key = $"{Keyspace}/keys/{{key}}";
     private const string Queue = $"{Keyspace}/queues/{{name}}", DeadLetters = $"{Queue}/dead-letters";
+    private const string Index = $"{Keyspace}/indexes/{{name}}";
 
     private static readonly string[] Read = ["keyEncoding", "consistency", "maxStalenessMs"];
     private static readonly string[] Write = ["keyEncoding", "fenceLock", "fenceToken"];
     private static readonly string[] Interval = ["prefix", "start", "end"];
+    private static readonly string[] Prefix = ["keyEncoding", "prefix"];
+    private static readonly string[] Filter = [IndexQueryEndpoints.Equal, "gt", "ge", "lt", "le", "startsWith"];
 
     public static HttpRoute[] All { get; } =
     [
@@ -27,6 +30,16 @@ internal static class HttpRoutes
         new("POST", $"{Keyspace}/transactions", TransactionEndpoints.CommitAsync),
         new("GET", $"{Keyspace}/watch", WatchEndpoints.WatchAsync,
             ["keyEncoding", "key", .. Interval, "previous", "after", "fromRevision"]),
+        new("GET", $"{Keyspace}/indexes", IndexEndpoints.ListAsync, Prefix),
+        new("GET", Index, IndexEndpoints.DescribeAsync, [.. Prefix, "waitMs"]),
+        new("PUT", Index, IndexEndpoints.CreateAsync, [.. Prefix, "waitMs"]),
+        new("GET", $"{Index}/query", IndexQueryEndpoints.QueryByUrlAsync,
+            [.. Prefix, .. Filter, "reverse", "limit", "cursor"]),
+        new("POST", $"{Index}/query", IndexQueryEndpoints.QueryByBodyAsync, Prefix),
+        new("GET", $"{Index}/count", IndexQueryEndpoints.CountByUrlAsync, [.. Prefix, .. Filter]),
+        new("POST", $"{Index}/count", IndexQueryEndpoints.CountByBodyAsync, Prefix),
+        new("POST", $"{Index}/verify", IndexEndpoints.VerifyAsync, Prefix),
+        new("POST", $"{Index}/drop", IndexEndpoints.DropAsync, [.. Prefix, "waitMs"]),
         new("POST", $"{Keyspace}/rate-limiters/{{name}}/acquire", RateLimiterEndpoints.AcquireAsync),
         new("GET", Queue, QueueEndpoints.CountAsync),
         new("POST", $"{Queue}/jobs", QueueEndpoints.EnqueueAsync, "notBeforeMs"),

@@ -45,8 +45,9 @@ internal sealed record Problem(NodeError Error)
         };
     }
 
-    public static bool MayWrite(HttpRequest request) =>
-        !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
+    public static bool MayWrite(HttpRequest request) => HttpMethods.IsPost(request.Method)
+        ? request.Path.Value?.Split('/') is not [.., "indexes", _, "query" or "count"]
+        : !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
 
     /// <summary>Writes the problem as the response, or as the last event of a stream that has started.</summary>
     public void Send(HttpResponse response)
@@ -132,5 +133,9 @@ internal sealed record Problem(NodeError Error)
         json.WriteBoolean("outcomeUnknown", Error.OutcomeUnknown);
         if (Error.RetryAfter > TimeSpan.Zero) json.WriteMilliseconds("retryAfterMs", Error.RetryAfter);
         if (Error.CurrentValue is { } current) json.WriteInteger("currentValue", current);
+        if (Error.Index is { } index) json.WriteString("index", index);
+        if (Error.IndexValues is not { } values) return;
+        json.WritePropertyName("indexValues");
+        json.WriteRawValue(values);
     }
 }

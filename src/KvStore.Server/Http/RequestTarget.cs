@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
+using KvStore.Server.Http.Endpoints;
 
 namespace KvStore.Server.Http;
 
@@ -21,7 +22,7 @@ internal sealed class RequestTarget(string text)
 
     public string Keyspace => Text("{keyspace}")!;
 
-    /// <summary>The name of the lock, election, queue or rate limiter in the path.</summary>
+    /// <summary>The name of the index, lock, election, queue or rate limiter in the path.</summary>
     public string Name => Text("{name}")!;
 
     /// <summary>Returns null if the target is outside the HTTP API. A proxy may send it as an absolute URL.</summary>
@@ -60,16 +61,19 @@ internal sealed class RequestTarget(string text)
             if (Array.IndexOf(known, name) < 0)
                 throw ProblemException.Invalid($"'{name}' is not a query parameter of this request, which accepts "
                     + (known.Length == 0 ? "none" : string.Join(", ", known)));
-            if (Has(name)) throw ProblemException.Invalid($"{name}: the parameter is given twice");
+            if (name != IndexQueryEndpoints.Equal && Has(name))
+                throw ProblemException.Invalid($"{name}: the parameter is given twice");
             _parameters.Add((name, Math.Min(nameEnd + 1, end)..end));
         }
     }
 
     public bool Has(string name) => RangeOf(name) is not null;
 
-    public string? Text(string name) => Bytes(name) is not { } bytes ? null
-        : Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes)
-        : throw ProblemException.Invalid($"{name}: the text is not valid UTF-8");
+    public string? Text(string name) => RangeOf(name) is { } range ? Text(name, range) : null;
+
+    /// <summary>Returns all values of a parameter that can be repeated, in their order.</summary>
+    public IEnumerable<string> Texts(string name) =>
+        _parameters.Where(parameter => parameter.Name == name).Select(parameter => Text(name, parameter.Value));
 
     /// <summary>Returns a key or a part of one, in the encoding that the parameter keyEncoding selects.</summary>
     public byte[]? Key(string name) => (Bytes(name), Text("keyEncoding")) switch
@@ -110,9 +114,13 @@ internal sealed class RequestTarget(string text)
         return null;
     }
 
-    private byte[]? Bytes(string name)
+    private string Text(string name, Range range) => Decode(name, range) is var bytes && Utf8.IsValid(bytes)
+        ? Encoding.UTF8.GetString(bytes) : throw ProblemException.Invalid($"{name}: the text is not valid UTF-8");
+
+    private byte[]? Bytes(string name) => RangeOf(name) is { } range ? Decode(name, range) : null;
+
+    private byte[] Decode(string name, Range range)
     {
-        if (RangeOf(name) is not { } range) return null;
         var encoded = text.AsSpan(range);
         var (bytes, length, isQuery) = (new byte[encoded.Length], 0, range.Start.Value > _pathEnd);
         for (var i = 0; i < encoded.Length; i++, length++)

@@ -1,4 +1,5 @@
 extern alias sdk;
+using Google.Protobuf;
 using KvStore.Protocol.V1;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal;
@@ -30,6 +31,13 @@ internal static class QueryOptions
             ({ } name, { } token) => new Fence { Lock = name, Token = token },
             _ => throw ProblemException.Invalid("a fence needs both fenceLock and fenceToken"),
         };
+
+    public static IndexName ReadIndex(this RequestTarget target) => new()
+    {
+        Keyspace = target.Keyspace, Name = target.Name,
+        Prefix = UnsafeByteOperations.UnsafeWrap(target.Key("prefix") ?? throw ProblemException.Invalid(
+            "prefix: the query parameter is required; give the key prefix of the index, such as ?prefix=users/")),
+    };
 
     /// <summary>Returns the keys that have the prefix and lie between the start and the end.</summary>
     public static KvRange ReadInterval(this RequestTarget target) =>

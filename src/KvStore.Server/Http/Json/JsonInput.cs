@@ -83,12 +83,7 @@ internal sealed class JsonInput
 
     public ProblemException Missing(string name) => Invalid($"the member \"{name}\" is required");
 
-    public string? Text(string name)
-    {
-        if (Utf8Text(name) is not { } text) return null;
-        Memory.Add(sizeof(char) * text.Length);
-        return Encoding.UTF8.GetString(text.Span);
-    }
+    public string? Text(string name) => Utf8Text(name) is { } text ? Decode(text) : null;
 
     /// <summary>Reads a word in lower case, because generated clients may capitalize the values of an enum.</summary>
     public string? Choice(string name) => Text(name)?.ToLowerInvariant();
@@ -108,6 +103,16 @@ internal sealed class JsonInput
     /// <summary>Returns the JSON of a member exactly as it was sent.</summary>
     public ByteString? Raw(string name) =>
         Member(name) is { IsEmpty: false } json ? UnsafeByteOperations.UnsafeWrap(json) : null;
+
+    /// <inheritdoc cref="Raw"/>
+    public string? RawText(string name) => Member(name) is { IsEmpty: false } json ? Decode(json) : null;
+
+    /// <summary>Returns the JSON of each element of an array exactly as it was sent.</summary>
+    public List<string> RawTexts(string name) => Elements(name, (json, _) =>
+    {
+        Memory.Add(ParsingMemory.ObjectBytes);
+        return Decode(json);
+    });
 
     public bool? Flag(string name) => Member(name).Span switch
     {
@@ -134,18 +139,24 @@ internal sealed class JsonInput
     public T? Object<T>(string name, Func<JsonInput, T> read) where T : class =>
         Member(name) is { IsEmpty: false } json ? new JsonInput(_body, json, $"{_path}.{name}").ReadAll(read) : null;
 
-    public List<T> Objects<T>(string name, Func<JsonInput, T> read)
+    public List<T> Objects<T>(string name, Func<JsonInput, T> read) =>
+        Elements(name, (json, index) => new JsonInput(_body, json, $"{_path}.{name}[{index}]").ReadAll(read));
+
+    private List<T> Elements<T>(string name, Func<ReadOnlyMemory<byte>, int, T> read)
     {
         List<T> items = [];
         if (Member(name) is not { IsEmpty: false } json) return items;
         var reader = Scan(json);
         if (reader.TokenType != JsonTokenType.StartArray) throw Expected(name, "an array");
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
-        {
-            var item = new JsonInput(_body, TakeValue(ref reader, json), $"{_path}.{name}[{items.Count}]");
-            items.Add(item.ReadAll(read));
-        }
+            items.Add(read(TakeValue(ref reader, json), items.Count));
         return items;
+    }
+
+    private string Decode(ReadOnlyMemory<byte> text)
+    {
+        Memory.Add(sizeof(char) * text.Length);
+        return Encoding.UTF8.GetString(text.Span);
     }
 
     /// <summary>Skips the value at which the reader stands, and returns its JSON.</summary>

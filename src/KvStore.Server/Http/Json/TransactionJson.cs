@@ -97,9 +97,10 @@ internal sealed class TransactionJson(HttpCall call)
         if (json.Text("unchanged") is { } token)
         {
             json.Memory.Add((long)BytesPerTokenCharacter * token.Length);
+            if (IndexReadToken.Parse(call.Target.Keyspace, token) is { } query) return query;
             return WatchPositions.Parse(token) is { } read && read.Keyspace == call.Target.Keyspace
                 ? read.Entries.Select(part => KvCompare.UnchangedSince(part.Interval, part.Revision).Condition)
-                : throw json.Invalid("unchanged: expected the readToken of a list in this keyspace");
+                : throw json.Invalid("unchanged: expected the readToken of a list or a query in this keyspace");
         }
         var (key, end) = ReadKeys(json);
         var compare = new Compare
@@ -141,7 +142,7 @@ internal sealed class TransactionJson(HttpCall call)
         return get;
     }
 
-    private static TransactionPut ReadPut(JsonInput json) => new()
+    public static TransactionPut ReadPut(JsonInput json) => new()
     {
         Key = json.Bytes("key") ?? throw json.Missing("key"),
         Value = json.Bytes("value") ?? throw json.Missing("value"),
@@ -161,7 +162,7 @@ internal sealed class TransactionJson(HttpCall call)
         return new() { Key = key, KeepValue = true, KeepLease = ttl is null, TtlMs = ttl ?? 0 };
     }
 
-    private static TransactionDelete ReadDelete(JsonInput json)
+    public static TransactionDelete ReadDelete(JsonInput json)
     {
         var (key, end) = ReadKeys(json);
         return end is null ? new() { Key = key } : new() { Key = key, End = end };
