@@ -30,6 +30,21 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
+  test("the table of nodes fits into 1,280 pixels", async () => {
+    const page = await cluster.browser.newPage({ viewport: { width: 1280, height: 760 } });
+    await page.route("**/api/overview", async route => {
+      const json = await (await route.fetch()).json();
+      for (const node of json.nodes)
+        Object.assign(node, { region: "eu-central-1", zone: "eu-central-1a", address: "kvstore-0.kvstore.shop.svc:7101" });
+      await route.fulfill({ json });
+    });
+    await page.goto(cluster.origin);
+    const card = page.locator(".card", { hasText: "Round trip" });
+    assert.equal(await card.evaluate(each => each.scrollWidth - each.clientWidth, undefined, { timeout: 90_000 }), 0);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+    await page.close();
+  });
+
   test("a node that is slow to respond is not reported as down", async () => {
     const page = await cluster.open("node?id=1");
     await page.getByRole("definition").getByRole("link", { name: "Node 2" }).waitFor();
@@ -265,6 +280,21 @@ describe("a cluster without users", () => {
     await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
     await page.getByText("Dead letters deleted: 2.").waitFor();
     assert.equal(await cluster.kvctl("scan", "queue/mails/jobs"), "queue/mails/jobs/1\t<b>mail 1");
+    await page.close();
+  });
+
+  test("indexes are listed with their states, and a build with its progress", async () => {
+    await cluster.import([["people/ann", '{"email": "a@example.com"}'], ["people/bob", '{"email": "a@example.com"}']]);
+    await cluster.kvctl("index", "create", "people/", "all", "--field", "/email", "--lowercase");
+    await cluster.kvctl("index", "create", "people/", "one", "--field", "/email", "--unique", "--no-wait");
+    const page = await cluster.open("indexes");
+    await page.getByRole("row", { name: "default people/ all /email (lowercase text) no ready" }).waitFor();
+    await page.getByRole("row", { name: /one \/email \(text\) yes failed .*people\/bob/ }).waitFor();
+    await page.route("**/api/indexes", async route => route.fulfill({
+      json: [{ ...(await (await route.fetch()).json())[0], state: "Building", recordsIndexed: 500, recordsEstimate: 2000 }],
+    }));
+    await page.getByText("500 of about 2,000 records").waitFor();
+    await page.unrouteAll({ behavior: "ignoreErrors" });
     await page.close();
   });
 

@@ -14,6 +14,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Watch.WatchClient Watch => new(invoker);
     public Lease.LeaseClient Leases => new(invoker);
     public Protocol.V1.Locking.Lock.LockClient Locks => new(invoker);
+    public Protocol.V1.Indexes.IndexesClient Indexes => new(invoker);
     public Users.UsersClient Users => new(invoker);
     public Cluster.ClusterClient Cluster => new(invoker);
     public Protocol.V1.Ranges.RangesClient Ranges => new(invoker);

@@ -45,6 +45,8 @@ internal sealed class ConsoleEndpoints
         ["slow"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(SlowListing.ReadAsync(r.Calls, r.Query), Json.SlowView)),
         ["inspect"] = (ConsoleAccessLevel.Keys,
             r => r.SendAsync(InspectionListing.ReadAsync(r.Calls, r.Query.Node), Json.InspectionView)),
+        ["indexes"] = (ConsoleAccessLevel.Keys,
+            r => r.SendAsync(IndexListing.ReadAsync(r.Calls), Json.IndexViewArray)),
         ["locks"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(LockListing.ReadAsync(r.Calls), Json.LocksView)),
         ["queues"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(r.Queues.ListAsync(), Json.QueuesView)),
         ["queue"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(r.Queues.DescribeAsync(), Json.QueueView)),

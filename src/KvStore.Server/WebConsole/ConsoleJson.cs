@@ -33,6 +33,7 @@ internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<
 [JsonSerializable(typeof(KeyPage))]
 [JsonSerializable(typeof(KeyHistory))]
 [JsonSerializable(typeof(ChangeView[]))]
+[JsonSerializable(typeof(IndexView[]))]
 [JsonSerializable(typeof(LocksView))]
 [JsonSerializable(typeof(QueuesView))]
 [JsonSerializable(typeof(QueueView))]

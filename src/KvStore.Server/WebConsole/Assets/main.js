@@ -4,6 +4,7 @@ import { ApiError, call, messageOf, pause } from "./api.js";
 import { button, h, note, show } from "./dom.js";
 import { eventsPage } from "./events.js";
 import { duration } from "./format.js";
+import { indexesPage } from "./indexes.js";
 import { keysPage } from "./keys.js";
 import { locksPage } from "./locks.js";
 import { nodePage } from "./node.js";
@@ -25,6 +26,7 @@ const pages = [
   { path: "events", title: "Events", open: eventsPage, allowed: session => session.maySeeCluster },
   { path: "ranges", title: "Ranges", open: rangesPage, allowed: session => session.maySeeCluster },
   { path: "keys", title: "Keys", open: keysPage, allowed: () => true },
+  { path: "indexes", title: "Indexes", open: indexesPage, allowed: () => true },
   { path: "locks", title: "Locks", open: locksPage, allowed: () => true },
   { path: "queues", title: "Queues", open: queuesPage, allowed: () => true },
   { path: "users", title: "Users", open: usersPage, allowed: session => session.maySeeUsers },

@@ -1,20 +1,21 @@
 import { call } from "./api.js";
-import { chartCard, healthChip, nodeLink, problemsBanner, roleChip } from "./cells.js";
+import { chartCard, healthChip, nodeLink, problemsBanner, roleChip, timeCell } from "./cells.js";
 import { card, h, note, show, table } from "./dom.js";
 import { count, duration, size, visible } from "./format.js";
 
 /** @param {View} view */
 export function overviewPage(view) {
-  const verdict = h("div", { role: "status" }), charts = h("div", "charts");
-  const nodes = h("div", "stack"), groups = h("div", "stack");
+  const verdict = h("div", { className: "stack", role: "status" }), charts = h("div", "charts");
+  const nodes = h("div", "stack"), groups = h("div", "stack"), facts = h("div", "stack");
   view.poll(1500, async () => {
     const overview = await call("overview");
-    show(verdict, verdictOf(overview));
-    show(nodes, nodesCard(overview.nodes), factsCard(overview));
-    show(groups, groupsCard(overview.groups), activityCard(overview));
+    show(verdict, overview.standby && standbyBanner(overview.standby), verdictOf(overview));
+    show(nodes, nodesCard(overview.nodes));
+    show(groups, groupsCard(overview.groups));
+    show(facts, factsCard(overview), activityCard(overview));
   });
   view.poll(5000, async () => show(charts, ...(await call("charts")).map(chartCard)));
-  return h("div", "stack", verdict, charts, h("div", "columns", nodes, groups));
+  return h("div", "stack", verdict, charts, nodes, h("div", "columns", groups, facts));
 }
 
 /** @param {Overview} overview */
@@ -24,6 +25,15 @@ function verdictOf({ problems, nodes, groups }) {
       ` ${nodes.length === 1 ? "The node is" : `All ${nodes.length} nodes are`} ready,`
       + ` and all ${groups.length} groups have a leader.`);
   return problemsBanner(problems);
+}
+
+/** @param {Standby} standby */
+function standbyBanner({ role, sourceClusterId, appliedAt, lagSeconds }) {
+  const title = role === "standby" ? `This cluster is a standby of ${sourceClusterId.slice(0, 8)}.`
+    : role === "promoting" ? "This cluster is being promoted." : "This cluster is read-only.";
+  const progress = role !== "standby" ? [] : appliedAt === null ? [" It has no complete copy yet."]
+    : [" It has applied all changes until ", timeCell(appliedAt), `, and is ${duration((lagSeconds ?? 0) * 1000)} behind.`];
+  return h("p", "banner accent", h("strong", {}, title), " It refuses writes.", ...progress);
 }
 
 /** @param {NodeInfo[]} nodes */

@@ -22,8 +22,9 @@ interface Group { id: number; leader: number | null; keys: number | null; replic
 interface Overview {
   problems: Problem[]; nodes: NodeInfo[]; groups: Group[]; activities: { text: string; progress: number | null }[];
   clusterVersion: number; backupAgeSeconds: number | null; fullBackupAgeSeconds: number | null;
-  certificateSeconds: number | null;
+  certificateSeconds: number | null; standby: Standby | null;
 }
+interface Standby { role: string; sourceClusterId: string; appliedAt: string | null; lagSeconds: number | null }
 interface Chart { title: string; summary: string; svg: string }
 interface RangeInfo {
   id: number; keyspace: string; start: Base64; end: Base64; group: number; leader: number; keys: number | null;
@@ -31,6 +32,12 @@ interface RangeInfo {
 }
 interface KeyVersion { value: Base64; revision: string; version: number; lease: string | null; ttlMs: number }
 interface Change { key: Base64; isDelete: boolean; revision: string }
+interface IndexFieldInfo { pointer: string; type: string; lowercase: boolean; each: boolean }
+interface IndexInfo {
+  keyspace: string; prefix: Base64; name: string; fields: IndexFieldInfo[]; isUnique: boolean;
+  state: "Building" | "Ready" | "Failed" | "Dropping"; recordsIndexed: number; recordsEstimate: number;
+  failure: string | null;
+}
 interface LeaseInfo { id: string; ttlMs: number | null; remainingMs: number | null }
 interface ListedLock {
   name: string; holder: LeaseInfo | null; value: Base64; token: string; waitingCount: number; waiting: string[];
@@ -79,6 +86,7 @@ interface Responses {
   "count": number;
   "write": boolean;
   "delete-prefix": number;
+  "indexes": IndexInfo[];
   "locks": { locks: ListedLock[]; leases: LeaseInfo[]; isTruncated: boolean };
   "queues": { queues: { name: string; counts: QueueCounts | null }[]; isTruncated: boolean };
   "queue": { counts: QueueCounts | null; oldest: QueuedJob | null; deadLetters: DeadLetter[] };
