@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from kvstore import aio
+from kvstore import KvError, aio
 
 REFUSAL = {
     "code": "FAILED_PRECONDITION",
@@ -46,5 +46,42 @@ def test_a_client_fails_over_to_the_nodes_that_it_has_discovered(is_listed: bool
             if 2 in expected:
                 clusters[0], kv._transport.process.endpoint = "bb", kv._transport.process.endpoints[0]
                 assert (await kv.count(), counted) == (2, [0, 0, 2])
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("is_response_lost", [False, True])
+def test_a_client_follows_a_successor_without_repeating_an_unknown_write(is_response_lost: bool) -> None:
+    cluster, deletions = "aa", list[str]()
+
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        nonlocal cluster
+        request = await reader.readuntil(b"\r\n\r\n")
+        status, marks, body = 200, "", {"clusterId": cluster, "nodes": [{"address": "kv:1"}], "count": 0, "deleted": 1}
+        if cluster == "bb" and b"KvStore-Cluster-Id: aa" in request:
+            status, marks, body = 409, "KvStore-Other-Cluster: 1\r\nKvStore-Successor: bb\r\n", REFUSAL
+        elif request.startswith(b"DELETE") and cluster == "aa":
+            cluster, status, body = "bb", 409, REFUSAL | {"reason": "STANDBY"}
+            if is_response_lost:
+                return writer.transport.abort()
+        elif request.startswith(b"DELETE"):
+            deletions.append(cluster)
+        head = f"HTTP/1.1 {status} -\r\n{marks}Content-Type: application/problem+json\r\nConnection: close\r\n\r\n"
+        writer.write((head + json.dumps(body)).encode())
+        writer.close()
+
+    async def main() -> None:
+        async with (
+            await asyncio.start_server(answer, "127.0.0.1", 0) as server,
+            aio.Client(f"127.0.0.1:{server.sockets[0].getsockname()[1]}", attempt_timeout=30) as kv,
+        ):
+            await kv.count()
+            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
+            with pytest.raises(KvError) as raised:
+                await kv.delete("key")
+            expected = ("OTHER_CLUSTER" if is_response_lost else "STANDBY", is_response_lost, list[str]())
+            assert (raised.value.reason, raised.value.outcome_unknown, deletions) == expected
+            assert await kv.delete("key")
+            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
 
     asyncio.run(main())

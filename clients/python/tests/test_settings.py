@@ -58,6 +58,8 @@ def test_a_password_file_is_read_at_each_sign_in(tmp_path: Path) -> None:
         ("http://kv:1,Password=secret", "'Password' is not a valid endpoint"),
         pytest.param(f"kv:1;Prefix={'a' * 513}", "the limit is 512", id="long prefix"),
         ("http://kv:1;User=app;Password=secret", "does not use TLS"),
+        ("http://kv:1;TokenFile=token", "does not use TLS"),
+        ("kv:1;User=app;Password=secret;TokenFile=token", "but not both"),
     ],
 )
 def test_a_malformed_connection_string_names_its_fault(text: str, message: str) -> None:

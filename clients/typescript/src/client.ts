@@ -15,12 +15,13 @@ import type {
 import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
 import { checkRange, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
+import { Index, readStatus, type IndexStatus, type StatusJson } from "./secondary-index.js";
 import { Transaction, ttlChange } from "./transaction.js";
 import { Transport } from "./transport.js";
 import { Watch } from "./watch.js";
 import { keyQuery, segment, type Call } from "./wire.js";
 
-/** A part of a range. It can be shorter than its limit, or empty, although more entries follow. */
+/** A part of a range or a query. It can be shorter than its limit, or empty, although more entries follow. */
 export interface Page {
   entries: Entry[];
   /** The option `cursor` for the next page, or undefined after the last page. It works in any process. */
@@ -48,9 +49,12 @@ export class Client implements AsyncDisposable {
   constructor(connection?: string | readonly string[], options: ClientOptions = {}) {
     const spread = connection === undefined || typeof connection === "string" && !/^\s*https?:[^;]*$/.test(connection);
     connection ??= environmentVariable("ConnectionStrings__KvStore") ?? "";
-    const [endpoints, settings] = typeof connection === "string"
+    const [endpoints, settings]: [string, ClientOptions] = typeof connection === "string"
       ? parseConnectionString(connection) : [connection.join(","), {}];
     const overrides = Object.entries(options).filter(([, value]) => value !== undefined);
+    // An option for authentication replaces the connection string's method, whichever that is.
+    if (options.credentials ?? options.tokenFile ?? options.tokenProvider)
+      settings.credentials = settings.tokenFile = undefined;
     this.#transport = new Transport(endpoints, { spread, ...settings, ...Object.fromEntries(overrides) });
   }
 
@@ -140,6 +144,17 @@ export class Client implements AsyncDisposable {
   async count(...args: [range?: Range, options?: ReadOptions]): Promise<number> {
     const call = readCall("count", `${this.#transport.keyspace}/count`, args[1] ?? {}, keyQuery({ ...rangeOf(args) }));
     return (await this.#transport.json<{ count: number }>(call)).count;
+  }
+
+  /** Returns an index of the JSON values under the prefix, without contacting the cluster. */
+  index(prefix: Bytes, name: string): Index {
+    return new Index(this.#transport, prefix, name);
+  }
+
+  /** Lists the indexes whose prefix starts with this one, and whose records the caller may read. */
+  async indexes(prefix: Bytes = "", { signal }: CallOptions = {}): Promise<IndexStatus[]> {
+    const call = readCall("index.list", `${this.#transport.keyspace}/indexes`, { signal }, keyQuery({ prefix }));
+    return (await this.#transport.json<{ items: StatusJson[] }>(call)).items.map(readStatus);
   }
 
   /** Commits conditions and operations over any keys in one request. */

@@ -4,8 +4,8 @@ import { readFile } from "./platform.js";
 /** The settings of the .NET client. Those after `Prefix` only tune that client, and are ignored. */
 const names = [
   "Endpoints", "DefaultKeyspace", "LockScope", "Timeout", "AttemptTimeout", "AuthorityFile", "CertificateFile",
-  "KeyFile", "User", "Password", "PasswordFile", "Prefix", "ConnectTimeout", "BackoffMin", "BackoffMax", "Transport",
-  "TraceContent", "SimulatedRegion",
+  "KeyFile", "User", "Password", "PasswordFile", "TokenFile", "Prefix", "ConnectTimeout", "BackoffMin", "BackoffMax",
+  "Transport", "TraceContent", "SimulatedRegion",
 ] as const;
 
 type Settings = Partial<Record<typeof names[number], string>>;
@@ -22,6 +22,7 @@ export function parseConnectionString(text: string): [string, ClientOptions] {
     throw new TypeError(`The connection string's LockScope is '${settings.LockScope}'. Expected Cluster or Keyspace.`);
   return [settings.Endpoints ?? "", {
     keyspace: settings.DefaultKeyspace, lockScope, credentials: readCredentials(settings),
+    tokenFile: settings.TokenFile,
     timeoutMs: readDuration(settings, "Timeout"), attemptTimeoutMs: readDuration(settings, "AttemptTimeout"),
     authorityFile: settings.AuthorityFile, certificateFile: settings.CertificateFile, keyFile: settings.KeyFile,
   }];

@@ -4,6 +4,8 @@ import type { Endpoint } from "./endpoints.js";
 export interface Connector {
   /** Starts a request, and returns a function that cancels it. One of the callbacks receives the outcome. */
   send(request: HttpRequest, onReply: (reply: Reply) => void, onError: (error: unknown) => void): () => void;
+  /** Closes the connections that no request is using, if the connector manages them. */
+  closeIdle?(): void;
   close(): void;
 }
 

@@ -10,7 +10,7 @@ export interface NodesJson {
 
 /** Learns the cluster's id and its nodes. It has no timer, because only a client that is in use needs them. */
 export class Discovery {
-  /** The first id that a node has reported. Nodes of other clusters refuse the requests that carry it. */
+  /** The first id that a node has reported, or its successor's. Other clusters refuse requests that carry it. */
   clusterId: string | undefined;
   readonly #endpoints: Endpoints;
   readonly #request: (endpoint: Endpoint) => Promise<NodesJson | undefined>;
@@ -27,6 +27,15 @@ export class Discovery {
     this.#dueAt = performance.now() + intervalMs;
     this.#refresh(source).catch((error: unknown) =>
       warn(`The list of nodes from ${source.url} is not valid. ${String(error)}`));
+  }
+
+  /** Adopts the id of a promoted standby, unless another request has already replaced the refused id. */
+  follow(refused: string | undefined, successor: string, warn: (message: string) => void): void {
+    if (this.clusterId !== refused) return;
+    warn(`Cluster ${successor} has taken over from cluster ${refused}.`);
+    this.clusterId = successor;
+    this.#endpoints.learn([]);
+    this.#dueAt = 0;
   }
 
   async #refresh(source: Endpoint): Promise<void> {

@@ -24,12 +24,13 @@ export class Endpoints {
   /** @param list Endpoints with commas between them. A port alone uses the scheme and the host before it. */
   constructor(list: string, options: ClientOptions, warn: (message: string) => void) {
     this.#warn = warn;
-    const usesTls = options.credentials ?? options.authorityFile ?? options.certificateFile;
+    const secret = options.credentials ? "password" : options.tokenFile ?? options.tokenProvider ? "token" : undefined;
+    const usesTls = secret ?? options.authorityFile ?? options.certificateFile;
     let previous: Endpoint | undefined;
     for (const text of list.split(",").map(each => each.trim()).filter(Boolean)) {
       previous = parse(previous && /^\d+$/.test(text) ? previous.url.replace(/(:\d+)?$/, `:${text}`) : text, !!usesTls);
-      if (options.credentials && !previous.isSecure)
-        throw new TypeError(`A password cannot be sent to '${text}' without TLS. Use https://.`);
+      if (secret && !previous.isSecure)
+        throw new TypeError(`A ${secret} cannot be sent to '${text}' without TLS. Use https://.`);
       const place = options.spread === false ? this.count : Math.floor(Math.random() * (this.count + 1));
       this.#given.splice(place, 0, previous);
     }
@@ -63,6 +64,7 @@ export class Endpoints {
     const hasNews = nodes.some(node => !this.has(node));
     this.#all = [...new Set([...this.#given, ...nodes])];
     if (hasNews) this.#current = nodes[Math.floor(Math.random() * nodes.length)] as Endpoint;
+    else if (!this.has(this.#current)) this.#current = this.#given[0] as Endpoint;
   }
 
   markWorking(endpoint: Endpoint): void {

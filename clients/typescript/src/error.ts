@@ -7,6 +7,8 @@ export interface Problem {
   outcomeUnknown?: boolean;
   retryAfterMs?: number;
   currentValue?: string;
+  index?: string;
+  indexValues?: unknown[];
 }
 
 const brand = Symbol.for("@kvstore/client.KvError");
@@ -26,6 +28,10 @@ export class KvError extends Error {
   readonly retryAfterMs: number | undefined;
   /** The stored integer, if the reason is `OUT_OF_BOUNDS`. */
   readonly currentValue: bigint | undefined;
+  /** The name of the index that the error concerns. */
+  readonly index: string | undefined;
+  /** The values that another record has, if the reason is `UNIQUE_VIOLATION`. */
+  readonly indexValues: unknown[] | undefined;
   /** Whether the write may have taken effect despite the error. */
   outcomeUnknown: boolean;
 
@@ -36,6 +42,8 @@ export class KvError extends Error {
     this.status = problem.status;
     this.retryAfterMs = problem.retryAfterMs;
     this.currentValue = problem.currentValue === undefined ? undefined : BigInt(problem.currentValue);
+    this.index = problem.index;
+    this.indexValues = problem.indexValues;
     this.outcomeUnknown = problem.outcomeUnknown ?? false;
   }
 

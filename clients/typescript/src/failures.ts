@@ -2,6 +2,7 @@ import { toText } from "./bytes.js";
 import type { Reply } from "./connector.js";
 import type { Endpoint } from "./endpoints.js";
 import { KvError, type Problem } from "./error.js";
+import { parseJson } from "./json.js";
 
 /** The codes with which Node.js refuses a server's certificate. */
 const untrusted = /^(CERT_|UNABLE_TO_(GET_ISSUER|VERIFY)|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME)|SELF_SIGNED/;
@@ -20,7 +21,7 @@ export function replyError(reply: Reply, mayWrite: boolean): KvError {
     return new KvError({ code: "UNAVAILABLE", reason: "OTHER_CLUSTER", detail });
   }
   if (reply.header("content-type")?.startsWith("application/problem+json")) {
-    const problem = JSON.parse(toText(reply.body)) as Partial<Problem>;
+    const problem = parseJson(toText(reply.body)) as Partial<Problem>;
     // A proxy's own problem document has no code.
     if (problem.code) return new KvError(problem as Problem);
   }
@@ -52,6 +53,12 @@ export function certificateRefusal(cause: KvError): KvError {
   const detail = "The nodes close each connection after the TLS handshake, so they refuse the client certificate. "
     + "Set CertificateFile to a certificate that the cluster's CA has issued and that has not expired.";
   return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail, outcomeUnknown: cause.outcomeUnknown }, { cause });
+}
+
+/** A standby does not know the idempotency keys of its predecessor, so a retry could apply the write again. */
+export function successorError(): KvError {
+  const detail = "A standby cluster has taken over while the write was in progress. Check whether it has taken effect.";
+  return new KvError({ code: "FAILED_PRECONDITION", reason: "OTHER_CLUSTER", detail, outcomeUnknown: true });
 }
 
 /** Returns the reason of an abort. A `KvError`, such as that of a lost lock, must not deny a write that was sent. */

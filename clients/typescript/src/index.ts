@@ -5,6 +5,9 @@ export { DeadLetter } from "./dead-letter.js";
 export { Election, Leadership, type Leader } from "./election.js";
 export { Entry } from "./entry.js";
 export { KvError, type Problem } from "./error.js";
+export {
+  IndexReader, type IndexFilter, type IndexValue, type QueryOptions, type QueryPageOptions,
+} from "./index-reader.js";
 export { Job, type JobContent, type RetryOptions } from "./job.js";
 export { Decimal, parseJson, stringifyJson, type Codec, type CodecOptions } from "./json.js";
 export { Lease, type LeaseOptions } from "./lease.js";
@@ -12,6 +15,9 @@ export { Lock, type LockOptions } from "./lock.js";
 export type * from "./operations.js";
 export type * from "./options.js";
 export { Queue, type QueueStatus, type TakeOptions, type WorkOptions } from "./queue.js";
+export {
+  Index, type IndexDefinition, type IndexField, type IndexProblem, type IndexStatus, type IndexVerification,
+} from "./secondary-index.js";
 export type { Span, Tracer } from "./tracing.js";
 export { Transaction, type PutExpiry } from "./transaction.js";
 export { parseTupleKey, tupleKey, type TupleElement } from "./tuple.js";

@@ -65,6 +65,11 @@ export class NodeConnector implements Connector {
     return cancel;
   }
 
+  closeIdle(): void {
+    for (const [, agent] of [this.#plain, this.#secure])
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+  }
+
   close(): void {
     this.#plain[1].destroy();
     this.#secure[1].destroy();

@@ -10,6 +10,16 @@ export interface ClientOptions {
    * called for each sign-in, so that the password can be rotated.
    */
   credentials?: { name: string; password: string | (() => string | Promise<string>) };
+  /**
+   * A file with a token of an identity provider, instead of `credentials`. The client notices a change of the file
+   * within a second. A token requires TLS.
+   */
+  tokenFile?: string;
+  /**
+   * Returns a token of an identity provider, instead of `credentials`. It is called again after half of the token's
+   * lifetime, and when a node refuses the token.
+   */
+  tokenProvider?: () => string | Promise<string>;
   /** The PEM file of the certificate authority (CA) to trust. The TLS files are read for each new connection. */
   authorityFile?: string;
   /** The PEM file of the client certificate. */

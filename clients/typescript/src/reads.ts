@@ -66,13 +66,18 @@ export function readPage(transport: Transport, range: Range, options: PageOption
   return transport.json(readCall("scan", `${transport.keyspace}/keys`, options, query));
 }
 
-export async function* readPages(transport: Transport, range: Range, options: ScanOptions, delimiter?: Bytes):
+export function readPages(transport: Transport, range: Range, options: ScanOptions, delimiter?: Bytes):
   AsyncGenerator<PageJson, void> {
-  const { limit = Infinity, pageSize = 1000 } = options;
+  return paginate(options, (limit, cursor) => readPage(transport, range, { ...options, cursor, limit }, delimiter));
+}
+
+/** Follows the cursors until the pages have `limit` items together. */
+export async function* paginate({ limit = Infinity, pageSize = 1000 }: Pick<ScanOptions, "limit" | "pageSize">,
+  read: (size: number, cursor: string | undefined) => Promise<PageJson>): AsyncGenerator<PageJson, void> {
   if (!(limit >= 0)) throw new RangeError(`The limit is ${limit}. Expected 0 or more.`);
   let cursor: string | undefined;
   for (let left = limit; left > 0;) {
-    const page = await readPage(transport, range, { ...options, cursor, limit: Math.min(left, pageSize) }, delimiter);
+    const page = await read(Math.min(left, pageSize), cursor);
     yield page;
     cursor = page.cursor;
     left = cursor === undefined ? 0 : left - page.items.length;

@@ -1,22 +1,26 @@
 import { KvError } from "./error.js";
-import type { ClientOptions } from "./options.js";
 import { waitFor } from "./time.js";
+import type { TokenSource } from "./token-source.js";
 
-type Credentials = NonNullable<ClientOptions["credentials"]>;
+const reuseMinMs = 1000;
 
-const passwordWaitMs = 5000;
-
-/** The bearer token of a user. Concurrent requests share one sign-in, and a failed sign-in is not remembered. */
+/** The client's bearer token. Concurrent requests share one sign-in, and a failed sign-in is not remembered. */
 export class SignIn {
-  /** The current token, if the client has one. */
-  token: string | undefined;
-  readonly #credentials: Credentials;
-  readonly #request: (body: object) => Promise<{ token: string }>;
+  readonly #source: TokenSource;
+  readonly #warn: (message: string) => void;
+  #token: string | undefined;
+  /** When the source is asked again, although no node has refused its token. */
+  #dueAt = Infinity;
   #pending: Promise<string> | undefined;
 
-  constructor(credentials: Credentials, request: (body: object) => Promise<{ token: string }>) {
-    this.#credentials = credentials;
-    this.#request = request;
+  constructor(source: TokenSource, warn: (message: string) => void) {
+    this.#source = source;
+    this.#warn = warn;
+  }
+
+  /** The current token, unless the client needs a new one. */
+  get token(): string | undefined {
+    return performance.now() < this.#dueAt ? this.#token : undefined;
   }
 
   /** Waits for a new token until the deadline. Aborting the signal stops only this caller's wait. */
@@ -29,22 +33,16 @@ export class SignIn {
 
   /** Forgets a token that a node has refused, unless another request has already replaced it. */
   discard(token: string): void {
-    if (this.token === token) this.token = undefined;
+    if (this.#token === token) this.#token = undefined;
   }
 
   async #signIn(): Promise<string> {
-    const { name, password } = this.#credentials;
-    const body = { name, password: typeof password === "function" ? await askFor(password) : password };
-    return this.token = (await this.#request(body)).token;
-  }
-}
-
-async function askFor(provider: () => string | Promise<string>): Promise<string> {
-  try {
-    const password = await waitFor(Promise.resolve(provider()), passwordWaitMs);
-    if (password === undefined) throw new Error(`The function returned no password within ${passwordWaitMs} ms.`);
-    return password;
-  } catch (cause) {
-    throw new KvError({ code: "UNAVAILABLE", detail: `The password could not be read: ${String(cause)}` }, { cause });
+    const { token, reuseMs } = await this.#source().catch((error: unknown) => {
+      if (this.#token === undefined) throw error;
+      this.#warn(`The previous token stays in use. ${String(error)}`);
+      return { token: this.#token, reuseMs: 0 };
+    });
+    this.#dueAt = performance.now() + Math.max(reuseMs, reuseMinMs);
+    return this.#token = token;
   }
 }

@@ -1,6 +1,7 @@
 import { copy, toBinary, toBytes, type Bytes } from "./bytes.js";
 import { Entry } from "./entry.js";
 import { KvError } from "./error.js";
+import { IndexReader } from "./index-reader.js";
 import { encodeJson, parseJson, stringifyJson, type CodecOptions } from "./json.js";
 import type { Operation, Update } from "./operations.js";
 import type { EnqueueOptions, Expiry, PutOptions, Range, ScanOptions } from "./options.js";
@@ -46,14 +47,20 @@ export class Transaction {
       const [outcome] = await Promise.allSettled([(async () => body(attempt))()]);
       attempt.#isFinished = true;
       const reads = { if: attempt.#conditions };
+      const areReadsCurrent = async () => reads.if.length === 0 || await succeeds({ ...check, body: reads });
       if (outcome.status === "fulfilled") {
         const request = { ...commit.body, ...reads, then: [...attempt.#writes.values(), ...attempt.#jobs] };
         // The server refuses an empty transaction, but completing a job needs no other writes.
         if (commit.path === path && request.if.length + request.then.length === 0) return outcome.value;
-        if (await succeeds({ ...commit, headers, isWrite: true, body: request })) return outcome.value;
+        try {
+          if (await succeeds({ ...commit, headers, isWrite: true, body: request })) return outcome.value;
+        } catch (error) {
+          // An index's refusal is a conflict if the reads that led to the write are stale.
+          if (!isIndexRefusal(error) || await areReadsCurrent()) throw error;
+        }
       } else {
         // The reads are no snapshot, so the error counts only if the function has seen a consistent state.
-        if (reads.if.length === 0 || await succeeds({ ...check, body: reads })) throw outcome.reason;
+        if (await areReadsCurrent()) throw outcome.reason;
       }
       if (performance.now() >= deadline) {
         const detail = `The transaction conflicted ${conflicts + 1} times. Read fewer keys or use atomic updates, `
@@ -100,6 +107,18 @@ export class Transaction {
     for (const [id, write] of writes) entries.set(id, entryAfter(write));
     const ids = [...entries.keys()].sort();
     return (reverse ? ids.reverse() : ids).flatMap(id => entries.get(id) ?? []).slice(0, limit);
+  }
+
+  /** Returns an index whose queries see this attempt's writes. They also conflict with records that others add. */
+  index(prefix: Bytes, name: string): IndexReader {
+    const start = toBinary(prefix);
+    const writes = (): Operation[] => [...this.#writes].flatMap(([id, write]) => {
+      if (!id.startsWith(start) || "setTtl" in write) return [];
+      if (!("update" in write)) return [write];
+      throw new TypeError("A transaction cannot query an index after updating one of its records. Use get and put.");
+    });
+    return new IndexReader(this.#transport, prefix, name,
+      { signal: this.#signal, writes, require: unchanged => void this.#conditions.push({ unchanged }) });
   }
 
   /** Stores a value at the commit. */
@@ -176,6 +195,10 @@ function copyUpdate(update: Update): Update {
   if ("append" in update) return { ...update, append: copyPut(update.append) };
   if ("numberedPut" in update) return { ...update, numberedPut: copyPut(update.numberedPut) };
   return "mergePatch" in update || "jsonPatch" in update ? parseJson(stringifyJson(update)) as Update : update;
+}
+
+function isIndexRefusal(error: unknown): boolean {
+  return error instanceof KvError && (error.reason === "UNIQUE_VIOLATION" || error.reason === "NOT_INDEXABLE");
 }
 
 function ttlAfter(write: Operation): PutExpiry {

@@ -4,7 +4,7 @@ import { Discovery, type NodesJson } from "./discovery.js";
 import { Endpoints, type Endpoint } from "./endpoints.js";
 import { KvError } from "./error.js";
 import {
-  abortError, certificateRefusal, closedAfterHandshake, connectionError, replyError, withRefusal,
+  abortError, certificateRefusal, closedAfterHandshake, connectionError, replyError, successorError, withRefusal,
 } from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
 import { NodeConnector } from "./node-connector.js";
@@ -13,12 +13,14 @@ import { builtin, randomUuid } from "./platform.js";
 import { SignIn } from "./sign-in.js";
 import { linkedController, onAbort } from "./signals.js";
 import { backoff, sleep, startNetworkTimer } from "./time.js";
+import { awaitsNewToken, tokenSource } from "./token-source.js";
 import { CallSpan } from "./tracing.js";
 import { bodyOf, segment, targetOf, type Call } from "./wire.js";
 
 /** Nodes remember a result for five minutes. A later retry could apply the write again. */
 const writeTimeoutMaxMs = 240_000;
 const sequenceMax = 1_000_000;
+const clusterIdHeader = "KvStore-Cluster-Id";
 
 /** Converts a reply to the call's result. It is part of each attempt, so a malformed reply is retried too. */
 type Reader<T> = (reply: Reply) => T;
@@ -40,7 +42,7 @@ export class Transport {
   readonly #idleKeys: { key: string; sequence: number }[] = [];
 
   constructor(endpoints: string, options: ClientOptions) {
-    const { keyspace = "default", timeoutMs = 30_000, attemptTimeoutMs = 5000, credentials } = options;
+    const { keyspace = "default", timeoutMs = 30_000, attemptTimeoutMs = 5000 } = options;
     if (!(timeoutMs > 0 && attemptTimeoutMs > 0)) throw new RangeError("A timeout must be a positive number.");
     this.#options = options;
     this.timeoutMs = timeoutMs;
@@ -57,7 +59,8 @@ export class Transport {
     }
     // A busy node hashes passwords slowly, and a second attempt would add to its load.
     const signIn = { method: "POST", path: "tokens", attemptTimeoutMs: Math.max(timeoutMs / 2, attemptTimeoutMs) };
-    this.#signIn = credentials && new SignIn(credentials, body => this.json({ ...signIn, body }));
+    const source = tokenSource(options, body => this.json({ ...signIn, body }));
+    this.#signIn = source && new SignIn(source, this.warn);
   }
 
   /** Aborted when the client is closed. */
@@ -135,27 +138,36 @@ export class Transport {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
+        const clusterId = this.#discovery?.clusterId;
+        if (mayHaveApplied && call.isWrite && (request.headers[clusterIdHeader] ?? clusterId) !== clusterId)
+          throw successorError();
         endpoint = request.endpoint = call.endpoint ?? this.endpoints.current;
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
-        if (this.#discovery?.clusterId) request.headers["KvStore-Cluster-Id"] = this.#discovery.clusterId;
+        if (clusterId) request.headers[clusterIdHeader] = clusterId;
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
         return await this.#attempt(call, request, limitMs, read);
       } catch (error) {
         if (error === signal?.reason) throw abortError(error, !!call.isWrite && (mayHaveApplied || !!endpoint));
         if (!(error instanceof KvError) || call.endpoint) throw error;
+        // A new connection to the same address can reach the cluster that takes writes now.
+        if (error.reason === "STANDBY" || error.reason === "OTHER_CLUSTER") this.#connector.closeIdle?.();
+        if (endpoint && error.reason === "STANDBY") {
+          this.endpoints.learn([]);
+          this.endpoints.failOver(endpoint);
+        }
         mayHaveApplied ||= error.outcomeUnknown;
         // These statuses report the write's result, which is the same for all attempts.
         if (![404, 409, 412].includes(error.status ?? 0)) error.outcomeUnknown = mayHaveApplied;
+        if (error.status === 401 && token) signIn?.discard(token);
         if (error.status === 401 && token && !hasNewToken) {
-          signIn?.discard(token);
           hasNewToken = true;
           continue;
         }
         if (endpoint && error.code === "UNTRUSTED_CERTIFICATE") distrust = error;
-        else if (!error.isTransient) throw error;
+        else if (!error.isTransient && !awaitsNewToken(error)) throw error;
         if (error.status !== undefined) refusal = error;
-        if (endpoint) this.endpoints.failOver(endpoint, causeToLog(error));
+        if (endpoint && error.status !== 401) this.endpoints.failOver(endpoint, causeToLog(error));
         // Retries cannot repair a certificate. They are useful only while another node is trusted and answers.
         if (distrust && !refusal && failures + 1 >= this.endpoints.count)
           throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
@@ -174,7 +186,7 @@ export class Transport {
 
   #attempt<T>(call: Call, request: HttpRequest, limitMs: number, read: Reader<T>): Promise<T> {
     const { endpoint } = request;
-    const mayWrite = call.method !== "GET" && call.path !== "tokens";
+    const mayWrite = call.method !== "GET" && call.path !== "tokens" && !call.isRead;
     return new Promise((resolve, reject) => {
       if (this.closed.aborted) throw closedError(false);
       const stops: (() => void)[] = [];
@@ -187,6 +199,8 @@ export class Transport {
         finish();
         try {
           const error = reply.status >= 300 ? replyError(reply, mayWrite) : undefined;
+          const successor = error && reply.header("kvstore-successor");
+          if (successor) this.#discovery?.follow(request.headers[clusterIdHeader], successor, this.warn);
           if (!error?.isTransient) this.endpoints.markWorking(endpoint);
           if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
           else return reject(error);

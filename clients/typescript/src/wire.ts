@@ -4,6 +4,9 @@ import { stringifyJson } from "./json.js";
 
 export type Query = Record<string, string | number | bigint | boolean | undefined>;
 
+/** The members of requests that hold an application's JSON, which is sent unchanged. */
+const documents = new Set(["mergePatch", "jsonPatch", "eq", "gt", "ge", "lt", "le"]);
+
 /** One request of the HTTP API, with all its attempts. */
 export interface Call {
   /** The name of the call's span. Background requests have none. */
@@ -17,6 +20,8 @@ export interface Call {
   body?: Bytes | object;
   /** Whether the call needs an idempotency key to be safe to repeat. */
   isWrite?: boolean;
+  /** Whether the call changes nothing, although its method is not GET. */
+  isRead?: boolean;
   /** Whether the response is a stream of events. */
   isStream?: boolean;
   /** Whether the signal only prevents further attempts, because a response must not be lost. */
@@ -29,7 +34,7 @@ export interface Call {
   signal?: AbortSignal;
 }
 
-/** Encodes the name of a keyspace, lock, election, queue or rate limiter as a path segment. */
+/** Encodes the name of a keyspace, index, lock, election, queue or rate limiter as a path segment. */
 export function segment(name: string): string {
   if (typeof name !== "string") throw new TypeError(`A name must be a string, but this one is ${typeof name}.`);
   if (["", ".", ".."].includes(name)) throw new TypeError(`'${name}' is not a valid name, because URLs omit it.`);
@@ -70,6 +75,6 @@ function toWire(request: unknown): unknown {
     if (isUint8Array(member)) return [`${name}Base64`, btoa(toBinary(member))];
     // All releases of the server know this update as `append`.
     if (name === "numberedPut") return ["append", toWire(member)];
-    return [name, name === "mergePatch" || name === "jsonPatch" ? member : toWire(member)];
+    return [name, documents.has(name) ? member : toWire(member)];
   }));
 }

@@ -53,6 +53,44 @@ test("a client leaves an address that another cluster has taken over", async () 
   expect(await kv.count()).toBe(1);
 });
 
+test("a client leaves a read-only cluster, and follows its successor", async () => {
+  const [given, other] = await Promise.all([1, 2].map(FakeNode.start));
+  const kv = await discover(given, other);
+  other.isStandby = true;
+  await expect(kv.delete("key")).rejects.toMatchObject({ reason: "STANDBY", outcomeUnknown: false });
+  [given.clusterId, given.predecessor, given.listed] = ["bb", "aa", [given]];
+  await kv.delete("key");
+  const deletions = given.requests.filter(each => each.method === "DELETE");
+  expect(deletions.map(each => each.headers["kvstore-cluster-id"])).toEqual(["aa", "bb"]);
+});
+
+test("a write with an unknown outcome is not repeated on the successor", async () => {
+  const [given, other] = await Promise.all([1, 2].map(FakeNode.start));
+  const kv = await discover(given, other);
+  [other.isDown, given.clusterId, given.predecessor] = [true, "bb", "aa"];
+  await expect(kv.delete("key")).rejects.toMatchObject({ reason: "OTHER_CLUSTER", outcomeUnknown: true });
+  expect(await kv.count()).toBe(1);
+});
+
+test("a token provider is asked again when its token is refused or half expired", async () => {
+  const jwt = (seconds: number) => `e30.${btoa(JSON.stringify({ exp: Date.now() / 1000 + seconds }))}.`;
+  const tokens = ["expired", "expired", jwt(1000), jwt(2000)];
+  const [unused, sent] = [[...tokens], [] as string[]];
+  const fetch = async (_: string, { headers }: { headers: Record<string, string> }) => {
+    const problem = { status: 401, code: "TOKEN_EXPIRED", reason: "TOKEN_LIFETIME", detail: "" };
+    sent.push(headers.Authorization.slice("Bearer ".length));
+    return sent.at(-1) !== "expired" ? Response.json({ count: 1 })
+      : Response.json(problem, { status: 401, headers: { "Content-Type": "application/problem+json" } });
+  };
+  const kv = new Client("127.0.0.1:1", { ...options, fetch, tokenProvider: () => unused.shift() ?? "" });
+  await kv.count();
+  await kv.count();
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 600_000);
+  onTestFinished(() => clock.mockRestore());
+  await kv.count();
+  expect(sent).toEqual([0, 1, 2, 2, 3].map(index => tokens[index]));
+});
+
 test("a client does not bypass a load balancer", async () => {
   const [balancer, node] = await Promise.all([1, 2].map(FakeNode.start));
   balancer.listed = [node];

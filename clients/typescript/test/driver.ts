@@ -1,8 +1,8 @@
 // Runs the commands of the scenarios in tests/clients with this SDK. harness/drivers.py there has the protocol.
 import { createInterface } from "node:readline";
 import {
-  Client, KvError, parseTupleKey, tupleKey, type Change, type Job, type Leader, type Leadership, type Lease,
-  type Lock, type ReadOptions, type TupleElement, type Watch,
+  Client, KvError, parseTupleKey, tupleKey, type Change, type Entry, type IndexField, type IndexFilter, type Job,
+  type Leader, type Leadership, type Lease, type Lock, type ReadOptions, type TupleElement, type Watch,
 } from "@kvstore/client";
 
 /** The named arguments of all commands. Times are seconds. */
@@ -120,6 +120,41 @@ function dataCommands(client: () => Client) {
   };
 }
 
+function indexCommands(client: () => Client) {
+  const keysOf = (entries: Entry[]) => entries.map(entry => entry.keyText);
+  const text = (bytes: Uint8Array | undefined) => `${Buffer.from(bytes ?? [])}`;
+  return {
+    create_index: async (prefix: string, name: string, fields: IndexField[], unique: boolean) =>
+      (await client().index(prefix, name).create({ fields, unique })).state,
+    list_indexes: async (start: string) => (await client().indexes(start)).map(({ prefix, name, state, failure }) =>
+      [text(prefix), name, state, failure && [failure.key, failure.otherKey].map(text).sort()]),
+    verify_index: (prefix: string, name: string) => client().index(prefix, name).verify()
+      .then(({ recordsChecked, entriesChecked, problemCount }) => [recordsChecked, entriesChecked, problemCount]),
+    drop_index: (prefix: string, name: string) => client().index(prefix, name).drop(),
+    find: async (prefix: string, name: string, value: string) =>
+      (await client().index(prefix, name).find(value))?.keyText,
+    query_index: async (prefix: string, name: string, where: IndexFilter, limit: number, reverse: boolean) =>
+      keysOf(await collect(client().index(prefix, name).query(where, { limit, reverse }))),
+    async page_index(prefix: string, name: string, where: IndexFilter, limit: number, cursor?: string) {
+      const page = await client().index(prefix, name).page(where, { limit, cursor });
+      return [keysOf(page.entries), page.cursor];
+    },
+    count_index: (prefix: string, name: string, where: IndexFilter) => client().index(prefix, name).count(where),
+    violation_of: (key: string, value: string) => client().put(key, value).then(() => undefined, (error: unknown) => {
+      if (error instanceof KvError && error.reason === "UNIQUE_VIOLATION") return [error.index, error.indexValues];
+      throw error;
+    }),
+    replace_team_member: (prefix: string) => client().transaction(async tx => {
+      tx.delete(`${prefix}old`);
+      tx.putJson(`${prefix}new`, { team: "red" });
+      const team = tx.index(prefix, "team");
+      const [entries, count] = [await collect(team.query({ eq: "red" })), await team.count({ eq: "red" })];
+      if (count === 2) await client().putJson(`${prefix}phantom`, { team: "red" });
+      return [keysOf(entries.filter(entry => entry.json<{ team: string }>().team === "red")), count];
+    }),
+  };
+}
+
 function coordinationCommands(client: () => Client, held: Map<string, Watch | Lease | Lock | Job>) {
   const [changes, leaders] = [new Map<string, AsyncIterator<Change>>(), new Map<string, AsyncIterator<unknown>>()];
   const [cancellation, stop] = [new AbortController(), new AbortController()];
@@ -195,6 +230,7 @@ function newCommands() {
   const logger = { warn: (line: string) => void lines.push(line) };
   return {
     ...dataCommands(client),
+    ...indexCommands(client),
     ...coordinationCommands(client, held),
     connect(endpoints: string[], { timeout, attempt_timeout, keyspace, authority, user, password = "" }: Options) {
       kv = new Client(endpoints, {

@@ -16,18 +16,26 @@ export class FakeNode {
   clusterId = "aa";
   listed: FakeNode[] = [];
   isDown = false;
+  /** The id of the cluster that this one has taken over from. */
+  predecessor: string | undefined;
+  isStandby = false;
   readonly requests: IncomingMessage[] = [];
 
   static async start(count: number): Promise<FakeNode> {
     const node = new FakeNode();
     node.address = await listen(createServer((request, response) => {
+      const refuse = (problem: object) => response.writeHead(409, { "Content-Type": "application/problem+json" })
+        .end(JSON.stringify({ status: 409, code: "FAILED_PRECONDITION", ...problem }));
       node.requests.push(request);
       if (node.isDown) return request.socket.destroy();
       if ((request.headers["kvstore-cluster-id"] ?? node.clusterId) !== node.clusterId) {
         const detail = "this node belongs to another cluster, not the one that the request names";
-        return response.writeHead(409, { "Content-Type": "application/problem+json", "KvStore-Other-Cluster": "1" })
-          .end(JSON.stringify({ status: 409, code: "FAILED_PRECONDITION", detail }));
+        if (request.headers["kvstore-cluster-id"] === node.predecessor)
+          response.setHeader("KvStore-Successor", node.clusterId);
+        response.setHeader("KvStore-Other-Cluster", "1");
+        return refuse({ detail });
       }
+      if (node.isStandby && request.method !== "GET") return refuse({ reason: "STANDBY", detail: "" });
       const nodes = node.listed.map(({ address }) => ({ address }));
       const json = request.url === "/v1/nodes" ? { clusterId: node.clusterId, nodes } : { count };
       return response.end(JSON.stringify(json));

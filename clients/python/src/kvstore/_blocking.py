@@ -104,11 +104,30 @@ class _JsonReader(_Wrapper[J]):
         return run(self._inner.get_json(key, default, model=model))
 
 
+class IndexReader(_Wrapper[aio.IndexReader]):
+    __doc__ = aio.IndexReader.__doc__
+
+    find = _call(aio.IndexReader.find)
+    query = _iterate(aio.IndexReader.query)
+    page = _call(aio.IndexReader.page)
+    count = _call(aio.IndexReader.count)
+
+
+class Index(IndexReader):
+    __doc__ = aio.Index.__doc__
+
+    create = _call(aio.Index.create)
+    status = _call(aio.Index.status)
+    verify = _call(aio.Index.verify)
+    drop = _call(aio.Index.drop)
+
+
 class Transaction(_JsonReader[aio.Transaction]):
     __doc__ = aio.Transaction.__doc__
 
     get = _call(aio.Transaction.get)
     scan = _call(aio.Transaction.scan)
+    index = _adapt(aio.Transaction.index, IndexReader)
     put = _adapt(aio.Transaction.put, _same)
     put_json = _adapt(aio.Transaction.put_json, _same)
     set_ttl = _call(aio.Transaction.set_ttl)
@@ -211,6 +230,7 @@ class Client(_JsonReader[aio.Client]):
         *,
         keyspace: str | None = None,
         credentials: Credentials | None = None,
+        token_provider: Callable[[], str] | None = None,
         tls: ssl.SSLContext | None = None,
         timeout: float | None = None,
         attempt_timeout: float | None = None,
@@ -223,6 +243,7 @@ class Client(_JsonReader[aio.Client]):
             endpoints,
             keyspace=keyspace,
             credentials=credentials,
+            token_provider=token_provider,
             tls=tls,
             timeout=timeout,
             attempt_timeout=attempt_timeout,
@@ -251,6 +272,8 @@ class Client(_JsonReader[aio.Client]):
     page = _call(aio.Client.page)
     prefixes = _iterate(aio.Client.prefixes)
     count = _call(aio.Client.count)
+    index = _adapt(aio.Client.index, Index)
+    indexes = _call(aio.Client.indexes)
     commit = _call(aio.Client.commit)
     watch = _enter(aio.Client.watch, Watch)
     lease = _enter(aio.Client.lease, _same)

@@ -20,6 +20,8 @@ class Call:
     headers: dict[str, str] = field(default_factory=dict)
     is_write: bool = False
     """Whether the call needs an idempotency key to be safe to repeat."""
+    is_read: bool = False
+    """Whether the call changes nothing, although its method is not GET."""
     is_stream: bool = False
     """Whether the caller reads and closes the response."""
     is_cleanup: bool = False

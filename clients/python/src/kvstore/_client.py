@@ -8,12 +8,14 @@ from . import op, update, when
 from ._asyncio_runtime import AsyncioRuntime
 from ._call import Call
 from ._codec import DEFAULT_CODEC, Codec
+from ._index import Index, read_status
+from ._index_types import IndexStatus
 from ._lease import Lease, hold_lease
 from ._lock import Election, Lock, claim
 from ._queue import Queue
 from ._reads import JsonReader, get_entry, key_path, read_entry, read_page, read_pages, read_result, revision_of
 from ._runtime import Runtime
-from ._settings import Credentials, LockScope, Settings
+from ._settings import Credentials, LockScope, Settings, TokenProvider
 from ._transaction import Transaction, note_write, run_transaction
 from ._transport import Transport
 from ._types import Bytes, CommitResult, Consistency, Entry, Fence, JobPolicy, Page, Permits, Range
@@ -35,6 +37,8 @@ class Client(JsonReader):
             `ConnectionStrings__KvStore`. The other arguments override the connection string.
         keyspace: The default is "default".
         credentials: A user name, and a password or a function that returns it. The client signs in when necessary.
+        token_provider: A function that returns a token of an identity provider, instead of `credentials`. It is called
+            again after half of the token's lifetime, and when a node refuses the token.
         tls: The trusted certificate authorities, and the client certificate if there is one.
         timeout: The time limit of a request with all its retries. The default is 30.
         attempt_timeout: The time after which a request moves to the next node. It starts at 5 and then doubles.
@@ -53,6 +57,7 @@ class Client(JsonReader):
         *,
         keyspace: str | None = None,
         credentials: Credentials | None = None,
+        token_provider: TokenProvider | None = None,
         tls: ssl.SSLContext | None = None,
         timeout: float | None = None,
         attempt_timeout: float | None = None,
@@ -61,7 +66,9 @@ class Client(JsonReader):
         codec: Codec | None = None,
         tracer: "Tracer | None" = None,
     ) -> None:
-        settings = Settings(endpoints, keyspace, credentials, tls, timeout, attempt_timeout, lock_scope, spread)
+        settings = Settings(
+            endpoints, keyspace, credentials, tls, timeout, attempt_timeout, lock_scope, spread, token_provider
+        )
         self._transport = Transport(self._runtime_type, settings, codec or DEFAULT_CODEC, tracer)
         self._keyspace, self._prefix = self._transport.keyspace, self._transport.prefix
 
@@ -206,6 +213,16 @@ class Client(JsonReader):
         """Counts the keys of a prefix or a range."""
         query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
         return int((await self._transport.json(Call("count", "GET", f"{self._keyspace}/count", query=query)))["count"])
+
+    def index(self, prefix: Bytes, name: str) -> Index:
+        """Returns an index of the JSON values under the prefix, without contacting the cluster."""
+        return Index(self._transport, prefix, name)
+
+    async def indexes(self, prefix: Bytes = b"") -> list[IndexStatus]:
+        """Lists the indexes whose prefix starts with this one, and whose records the caller may read."""
+        query = key_query(prefix=self._prefix.add_to_prefix(prefix))
+        listing = await self._transport.json(Call("index.list", "GET", f"{self._keyspace}/indexes", query=query))
+        return [read_status(self._transport, item) for item in listing["items"]]
 
     async def commit(
         self,

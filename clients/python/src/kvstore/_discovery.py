@@ -1,4 +1,5 @@
 import json
+import math
 import threading
 from collections.abc import Awaitable, Callable
 
@@ -17,7 +18,7 @@ class Discovery:
 
     def __init__(self, send: Callable[[Call], Awaitable[Response]]) -> None:
         self.cluster_id: str | None = None
-        """The first id that a node has reported. Nodes of other clusters refuse the requests that carry it."""
+        """The first id that a node has reported, or its successor's. Other clusters refuse requests that carry it."""
         self._send = send
 
     def refresh_if_due(self, process: ProcessState, source: Endpoint) -> None:
@@ -26,6 +27,14 @@ class Discovery:
         if _clock.now() >= process.discovery_due_at and threading.main_thread().is_alive():
             process.discovery_due_at = _clock.after(_INTERVAL)
             process.runtime.cancel_discovery = process.runtime.start(self._refresh(process, source))
+
+    def follow(self, process: ProcessState, refused: str | None, successor: str) -> None:
+        """Adopts the id of a promoted standby, unless another request has already replaced the refused id."""
+        if self.cluster_id == refused:
+            log.warning("Cluster %s has taken over from cluster %s.", successor, refused)
+            self.cluster_id = successor
+            process.learn([])
+            process.discovery_due_at = -math.inf
 
     async def _refresh(self, process: ProcessState, source: Endpoint) -> None:
         known = {endpoint.url: endpoint for endpoint in process.endpoints}

@@ -18,6 +18,10 @@ class KvError(Exception):
         """A more specific cause, such as OUT_OF_BOUNDS."""
         self.current_value: int | None = None
         """The stored integer, if the reason is OUT_OF_BOUNDS."""
+        self.index: str | None = None
+        """The name of the index that the error concerns."""
+        self.index_values: list[Any] | None = None
+        """The values that another record has, if the reason is UNIQUE_VIOLATION."""
         self.retry_after = 0.0
 
     @classmethod
@@ -26,6 +30,7 @@ class KvError(Exception):
         error = cls(json["code"], json["detail"], status=json["status"], outcome_unknown=json["outcomeUnknown"])
         error.reason = json.get("reason")
         error.current_value = int(json["currentValue"]) if "currentValue" in json else None
+        error.index, error.index_values = json.get("index"), json.get("indexValues")
         error.retry_after = json.get("retryAfterMs", 0) / 1000
         return error
 

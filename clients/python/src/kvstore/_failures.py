@@ -27,6 +27,14 @@ def network_error(endpoint: Endpoint, cause: OSError, *, outcome_unknown: bool =
     return error
 
 
+def successor_error() -> KvError:
+    """A standby does not know the idempotency keys of its predecessor, so a retry could apply the write again."""
+    detail = "A standby cluster has taken over while the write was in progress. Check whether it has taken effect."
+    error = KvError("FAILED_PRECONDITION", detail, outcome_unknown=True)
+    error.reason = "OTHER_CLUSTER"
+    return error
+
+
 def response_error(response: Response, *, may_write: bool) -> KvError:
     if b"kvstore-other-cluster" in response.headers:
         # This says nothing about the call or its earlier attempts, and another address can still be right.

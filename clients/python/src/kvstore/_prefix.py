@@ -24,6 +24,9 @@ class KeyPrefix:
         data = to_bytes(key)
         return data and self._bytes + data
 
+    def add_to_prefix(self, prefix: Bytes) -> bytes:
+        return self._bytes + to_bytes(prefix)
+
     def remove(self, stored: bytes) -> bytes:
         return stored.removeprefix(self._bytes)
 
@@ -31,7 +34,7 @@ class KeyPrefix:
         """Returns the query parameters of a range or a prefix."""
         bounds = to_range(keys)
         start, end = self.add(bounds.start or b"") or self._first, self.add(bounds.end or b"")
-        return key_query(prefix=self._bytes + to_bytes(bounds.prefix), start=start, end=end)
+        return key_query(prefix=self.add_to_prefix(bounds.prefix), start=start, end=end)
 
     def add_to(self, members: Json) -> Json:
         """Returns a condition, an operation or an update with stored keys."""

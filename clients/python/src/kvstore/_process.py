@@ -47,6 +47,8 @@ class ProcessState:
         self.endpoints = list(dict.fromkeys(self._given + nodes))
         if has_news:
             self.endpoint = random.SystemRandom().choice(nodes)
+        elif self.endpoint not in self.endpoints:
+            self.endpoint = self.endpoints[0]
 
     def fail_over(self, failed: Endpoint, error: KvError) -> None:
         """Selects the next node. Concurrent requests that fail on one node cause a single failover."""

@@ -5,7 +5,7 @@ import functools
 import os
 import re
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
@@ -16,13 +16,15 @@ import certifi
 LockScope = Literal["cluster", "keyspace"]
 Credentials = tuple[str, str | Callable[[], str]]
 """A user name, and the password or a function that returns it."""
+TokenProvider = Callable[[], str | Awaitable[str]]
+"""Returns a token of an identity provider. Only the client for asyncio accepts an async function."""
 
 VARIABLE = "ConnectionStrings__KvStore"
 
 # The names from ConnectTimeout on only tune the .NET SDK, and are ignored.
 _NAMES = (
     "Endpoints", "DefaultKeyspace", "Prefix", "LockScope", "Timeout", "AttemptTimeout", "AuthorityFile",
-    "CertificateFile", "KeyFile", "User", "Password", "PasswordFile",
+    "CertificateFile", "KeyFile", "User", "Password", "PasswordFile", "TokenFile",
     "ConnectTimeout", "BackoffMin", "BackoffMax", "Transport", "TraceContent", "SimulatedRegion",
 )  # fmt: skip
 _PART = re.compile(r"""([^=;]*)(?:=\s*+(?:"((?:[^"]|"")*+)"|'((?:[^']|'')*+)'|(?!["'])([^;]*)))?\s*(?:;|\Z)""")
@@ -56,6 +58,7 @@ class Settings:
         attempt_timeout: float | None,
         lock_scope: LockScope | None,
         spread: bool | None,
+        token_provider: TokenProvider | None = None,
     ) -> None:
         if isinstance(endpoints, str) and re.fullmatch(r"\s*https?://[^;]*", endpoints):
             endpoints = endpoints.split(",")
@@ -73,13 +76,18 @@ class Settings:
         self.attempt_timeout = _duration(named, "AttemptTimeout", "5s") if attempt_timeout is None else attempt_timeout
         if not (self.timeout > 0 and self.attempt_timeout > 0):
             raise ValueError("The timeout and the attempt timeout must be positive.")
-        self.credentials = credentials or _credentials(named)
+        self.credentials = credentials or (None if token_provider else _credentials(named))
+        token_file = Path(named["TokenFile"]) if "TokenFile" in named and not credentials else None
+        self.token = token_provider or token_file
+        if self.credentials and self.token:
+            raise ValueError("A client takes either a user with a password or a token, but not both.")
+        self.signs_in = bool(self.credentials or self.token)
         self._tls = tls
         self._files = [named.get(name) for name in ("AuthorityFile", "CertificateFile", "KeyFile")]
         if "KeyFile" in named and "CertificateFile" not in named:
             raise ValueError("The connection string has a KeyFile, but no CertificateFile.")
         self.has_tls_settings = bool(tls or any(self._files))
-        self.endpoints = parse_endpoints(named.get("Endpoints", ""), self.has_tls_settings or bool(self.credentials))
+        self.endpoints = parse_endpoints(named.get("Endpoints", ""), self.has_tls_settings or self.signs_in)
         if any(self._files):
             self.tls()
 

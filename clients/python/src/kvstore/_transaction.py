@@ -7,6 +7,7 @@ from . import _clock, op, when
 from ._call import Call
 from ._codec import with_codec
 from ._errors import KvError
+from ._index_reader import IndexReader
 from ._reads import JsonReader, get_entry, read_entry, read_pages
 from ._transport import Transport, backoff
 from ._types import Bytes, Entry, Range
@@ -63,6 +64,10 @@ class Transaction(JsonReader):
             stored |= {entry.key: entry for entry in items}
         entries = [entry for entry in (stored | written).values() if entry]
         return sorted(entries, key=lambda entry: entry.key, reverse=reverse)[:limit]
+
+    def index(self, prefix: Bytes, name: str) -> IndexReader:
+        """Returns an index whose queries see this attempt's writes. They also conflict with records that others add."""
+        return _TransactionIndex(self, prefix, name)
 
     def put(
         self, key: Bytes, value: Bytes, *, ttl: float | None = None, keep_ttl: bool = False, lease: str | None = None
@@ -123,6 +128,21 @@ class Transaction(JsonReader):
         return with_codec(Entry(key, put["valueBase64"], lease=put["lease"]), self._transport.codec) if put else None
 
 
+class _TransactionIndex(IndexReader):
+    def __init__(self, attempt: Transaction, prefix: Bytes, name: str) -> None:
+        super().__init__(attempt._transport, prefix, name)
+        self._attempt = attempt
+
+    async def _read(self, action: str, body: Json) -> Json:
+        buffered = [write for key, write in self._attempt._writes.items() if key.startswith(self._prefix)]
+        if any("update" in write for write in buffered):
+            raise ValueError("A transaction cannot query an index after updating one of its records. Use get and put.")
+        writes = [self._transport.prefix.add_to(write) for write in buffered]
+        result = await super()._read(action, body | {"transaction": {"writes": writes}})
+        self._attempt._conditions.append({"unchanged": result["readToken"]})
+        return result
+
+
 def note_write(transport: Transport, key: Bytes) -> None:
     """Records a write through the client, in case a transaction function is making it."""
     attempt = _running.get()
@@ -152,7 +172,7 @@ async def run_transaction(
                 return result
             commit = members | {"if": attempt._conditions, "then": writes}
             call = Call("transaction", "POST", path, commit, headers={"Prefer": "return=minimal"}, is_write=True)
-            if (await transport.json(call))["succeeded"]:
+            if await _commit(transport, call, check if attempt._conditions else None):
                 return result
         conflicts += 1
         self_conflicts = self_conflicts + 1 if attempt._self_conflict else 0
@@ -166,6 +186,17 @@ async def run_transaction(
             detail = f"The transaction conflicted {conflicts} times. Read fewer keys, or use atomic updates."
             raise KvError("CONFLICT", detail)
         await transport.runtime.sleep(backoff(conflicts))
+
+
+async def _commit(transport: Transport, call: Call, check: Call | None) -> bool:
+    """Returns false after a conflict. An index's refusal is one too if the reads that led to the write are stale."""
+    try:
+        return bool((await transport.json(call))["succeeded"])
+    except KvError as error:
+        is_refused = error.reason in ("UNIQUE_VIOLATION", "NOT_INDEXABLE")
+        if check and is_refused and not (await transport.json(check))["succeeded"]:
+            return False
+        raise
 
 
 async def _run_attempt(attempt: Transaction, body: Callable[[Transaction], Awaitable[T]]) -> T:

@@ -1,4 +1,5 @@
 import json
+import math
 import os
 import random
 import uuid
@@ -10,13 +11,14 @@ from ._call import Call
 from ._codec import Codec
 from ._discovery import Discovery
 from ._errors import KvError
-from ._failures import UNTRUSTED, network_error, response_error
+from ._failures import UNTRUSTED, network_error, response_error, successor_error
 from ._json import dumps
 from ._prefix import KeyPrefix
 from ._process import ProcessState
 from ._response import Response
 from ._runtime import Runtime
 from ._settings import Endpoint, Settings
+from ._tokens import TokenSource, awaits_new_token
 from ._wire import segment
 
 if TYPE_CHECKING:
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 # Nodes remember a result for five minutes. A later retry could apply the write again.
 _WRITE_TIMEOUT_MAX = 240
 _SEQUENCE_MAX = 1_000_000
+_CLUSTER_ID = "KvStore-Cluster-Id"
 _CLOSED_AFTER_HANDSHAKE = "CLOSED_AFTER_HANDSHAKE"
 
 
@@ -48,6 +51,9 @@ class Transport:
         self._discovery = Discovery(lambda call: self._retry(call, settings.attempt_timeout, None))
         self._tracer = tracer
         self._token: str | None = None
+        self._token_source = TokenSource(settings.token) if settings.token else None
+        self._token_due_at = math.inf
+        """When the token source is asked again, although no node has refused its token."""
         self._new_process = partial(ProcessState, settings.endpoints, settings.spread, runtime_type)
         self._processes: dict[int, ProcessState] = {}
         """A forked process keeps its parent's state, because finalizing it could disturb the parent's connections."""
@@ -60,6 +66,10 @@ class Transport:
     @property
     def runtime(self) -> Runtime:
         return self.process.runtime
+
+    @property
+    def _current_token(self) -> str | None:
+        return self._token if _clock.now() < self._token_due_at else None
 
     async def close(self) -> None:
         self.is_closed = True
@@ -112,11 +122,15 @@ class Transport:
         while True:
             endpoint = token = None
             try:
-                if self.settings.credentials and call.path != "tokens":
-                    token = self._token or await self._sign_in(call, deadline)
+                if self.settings.signs_in and call.path != "tokens":
+                    token = self._current_token or await self._sign_in(call, deadline)
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
                 if may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
+                if cluster_id := self._discovery.cluster_id:
+                    if may_have_applied and call.is_write and call.headers.get(_CLUSTER_ID, cluster_id) != cluster_id:
+                        raise successor_error()
+                    call.headers[_CLUSTER_ID] = cluster_id
                 endpoint = call.endpoint or process.endpoint
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
@@ -129,12 +143,14 @@ class Transport:
                 # These statuses report the write's result, which is the same for all attempts.
                 if error.status not in (404, 409, 412):
                     error.outcome_unknown = may_have_applied
+                if error.status == 401 and self._token == token:
+                    self._token = None
                 if error.status == 401 and token and not has_new_token:
-                    if self._token == token:
-                        self._token = None
                     has_new_token = True
                     continue
-                if not endpoint or call.endpoint or not (error.is_transient or error.code == UNTRUSTED):
+                can_pass = error.is_transient or error.code == UNTRUSTED or awaits_new_token(error)
+                # A sign-in with a password has already made its own retries.
+                if not (endpoint or self._token_source) or call.endpoint or not can_pass:
                     raise
                 if span:
                     span.add_event("attempt failed", {"kvstore.attempt": failures + 1, "error.type": error.code})
@@ -145,7 +161,8 @@ class Transport:
                 # One node can have a bad certificate, but waiting does not help if no other node answers either.
                 if error.code == UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
                     raise
-                process.fail_over(endpoint, error)
+                if endpoint and error.status != 401:
+                    process.fail_over(endpoint, error)
                 if error.code == "DEADLINE_EXCEEDED":
                     patience *= 2
                 delay = error.retry_after + backoff(failures)
@@ -160,12 +177,10 @@ class Transport:
         """Sends the request once. `patience` multiplies the time limits of the attempt."""
         timeout = call.attempt_timeout or self.settings.attempt_timeout
         connect_timeout = min(timeout, self.settings.attempt_timeout)
-        if cluster_id := self._discovery.cluster_id:
-            call.headers["KvStore-Cluster-Id"] = cluster_id
         request = call.head(endpoint, token, body) + body
         response = await self._connect(call, endpoint, min(_clock.after(connect_timeout * patience), deadline))
         deadline = min(_clock.after(call.wait + timeout * patience), deadline)
-        may_write = call.method != "GET" and call.path != "tokens"
+        may_write = call.method != "GET" and call.path != "tokens" and not call.is_read
         is_streaming = False
         try:
             await response.connection.send(request, deadline)
@@ -190,7 +205,16 @@ class Transport:
             if not is_streaming:
                 response.close()
         if response.status >= 300:
-            raise response_error(response, may_write=may_write)
+            error = response_error(response, may_write=may_write)
+            if successor := response.headers.get(b"kvstore-successor"):
+                self._discovery.follow(self.process, call.headers.get(_CLUSTER_ID), successor.decode())
+            elif error.reason in ("STANDBY", "OTHER_CLUSTER"):
+                # A new connection to the same address can reach the cluster that takes writes now.
+                self.runtime.pool.discard(endpoint)
+            if error.reason == "STANDBY":
+                self.process.learn([])
+                self.process.fail_over(response.endpoint, error)
+            raise error
         return response
 
     async def _connect(self, call: Call, endpoint: Endpoint, deadline: float) -> Response:
@@ -214,8 +238,11 @@ class Transport:
     async def _sign_in(self, call: Call, deadline: float) -> str | None:
         """Returns the bearer token. Concurrent requests share one sign-in, and their wait counts toward `deadline`."""
         async with self.runtime.mutex:
-            token = self._token
-            if token is None and self.settings.credentials:
+            token = self._current_token
+            if token is None and self._token_source:
+                token, self._token_due_at = await self._token_source.fetch(self._token)
+                self._token = token
+            elif token is None and self.settings.credentials:
                 name, password = self.settings.credentials
                 body = {"name": name, "password": password() if callable(password) else password}
                 sign_in = Call("sign_in", "POST", "tokens", body, is_cleanup=call.is_cleanup, is_wanted=call.is_wanted)

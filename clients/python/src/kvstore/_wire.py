@@ -30,7 +30,7 @@ def due_member(not_before: datetime | None) -> Json:
 
 
 def segment(name: str) -> str:
-    """Encodes the name of a keyspace, lock, election, queue or rate limiter as a path segment."""
+    """Encodes the name of a keyspace, index, lock, election, queue or rate limiter as a path segment."""
     if name in ("", ".", ".."):
         raise ValueError(f"'{name}' is not a valid name, because URLs omit it.")
     return quote(name, safe="")

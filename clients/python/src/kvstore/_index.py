@@ -1,0 +1,94 @@
+from dataclasses import asdict
+
+from ._call import Call
+from ._errors import KvError
+from ._index_reader import IndexReader
+from ._index_types import IndexField, IndexProblem, IndexStatus, IndexVerification
+from ._transport import Transport
+from ._wire import Json, milliseconds, read_bytes
+
+# A longer wait repeats the request.
+_POLL = 5
+_PROBLEMS_MAX = 1000
+
+
+class Index(IndexReader):
+    """An index of the JSON values under a key prefix. The cluster keeps it up to date with every write."""
+
+    async def create(self, *fields: IndexField | str, unique: bool = False, wait: bool = True) -> IndexStatus:
+        """Declares the index and waits until it is built. A string is the JSON Pointer of a text field.
+
+        Declaring the same index again does nothing, except that it restarts a failed build. A build that fails raises
+        a `KvError` with the reason UNIQUE_VIOLATION or NOT_INDEXABLE.
+        """
+        members = [asdict(IndexField(each) if isinstance(each, str) else each) for each in fields]
+        poll = _POLL if wait else 0
+        definition = {"fields": members, "unique": unique}
+        status = read_status(self._transport, await self._send("create", "PUT", "", definition, poll))
+        while wait and status.state == "building":
+            status = read_status(self._transport, await self._send("describe", "GET", "", None, poll))
+        if wait and status.state != "ready":
+            raise _build_error(status)
+        return status
+
+    async def status(self) -> IndexStatus:
+        """Returns the definition and the state. It raises NOT_FOUND if the index does not exist."""
+        return read_status(self._transport, await self._send("describe", "GET", ""))
+
+    async def verify(self, *, repair: bool = False) -> IndexVerification:
+        """Compares the index with its records while writes continue, and optionally repairs the differences."""
+        records = entries = count = 0
+        problems, cursor = list[IndexProblem](), None
+        while True:
+            part = await self._send("verify", "POST", "/verify", {"repair": repair, "cursor": cursor})
+            records, entries = records + part["recordsChecked"], entries + part["entriesChecked"]
+            count += len(part["problems"])
+            problems += [_read_problem(self._transport, e) for e in part["problems"][: _PROBLEMS_MAX - len(problems)]]
+            if (cursor := part.get("cursor")) is None:
+                return IndexVerification(records, entries, count, problems)
+
+    async def drop(self) -> bool:
+        """Removes the index, keeps its records, and returns whether it existed."""
+        first = progress = await self._send("drop", "POST", "/drop", {}, _POLL)
+        while not progress["done"]:
+            progress = await self._send("drop", "POST", "/drop", {}, _POLL)
+        return bool(first["existed"])
+
+    async def _send(
+        self, action: str, method: str, path: str, body: Json | None = None, wait: int | None = None
+    ) -> Json:
+        query = self._query | {"waitMs": milliseconds(wait)}
+        call = Call(f"index.{action}", method, self._path + path, body, query, wait=wait or 0)
+        return dict(await self._transport.json(call))
+
+
+def read_status(transport: Transport, members: Json) -> IndexStatus:
+    return IndexStatus(
+        transport.prefix.remove(read_bytes(members, "prefix")),
+        members["name"],
+        [
+            IndexField(each["pointer"], each["type"], lowercase="lowercase" in each, each="each" in each)
+            for each in members["fields"]
+        ],
+        members["unique"],
+        members["state"],
+        members["recordsIndexed"],
+        members.get("recordsEstimate"),
+        _read_problem(transport, members["failure"]) if "failure" in members else None,
+    )
+
+
+def _read_problem(transport: Transport, members: Json) -> IndexProblem:
+    key, other_key = (transport.prefix.remove(read_bytes(members, name)) for name in ("key", "otherKey"))
+    return IndexProblem(members["kind"], key, other_key or None, members["message"], members.get("repaired", False))
+
+
+def _build_error(status: IndexStatus) -> KvError:
+    if failure := status.failure:
+        error = KvError("FAILED_PRECONDITION", f"The build of the index '{status.name}' has failed: {failure.message}")
+        error.reason = "UNIQUE_VIOLATION" if failure.kind == "duplicate" else "NOT_INDEXABLE"
+    else:
+        error = KvError("FAILED_PRECONDITION", f"The index '{status.name}' was dropped during its build.")
+        error.reason = "INDEX_NOT_READY"
+    error.index = status.name
+    return error

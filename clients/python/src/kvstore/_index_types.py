@@ -1,0 +1,69 @@
+"""The values that describe indexes."""
+
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from decimal import Decimal
+from typing import Literal, TypedDict
+from uuid import UUID
+
+IndexValue = str | int | float | Decimal | bool | datetime | UUID
+"""A value of an indexed field. It must have the field's type, and a time needs a time zone."""
+
+
+class IndexBounds(TypedDict, total=False):
+    """Restricts the field after those that a query has values for, by bounds or by the start of its text."""
+
+    gt: IndexValue | None
+    ge: IndexValue | None
+    lt: IndexValue | None
+    le: IndexValue | None
+    starts_with: str | None
+
+
+@dataclass(frozen=True)
+class IndexField:
+    """A field of an index. A record in which it is missing or null is left out."""
+
+    pointer: str
+    """A JSON Pointer, such as "/address/city"."""
+    type: Literal["text", "integer", "number", "boolean", "time", "uuid"] = "text"
+    _: KW_ONLY
+    lowercase: bool = False
+    """Converts stored and queried text to lower case."""
+    each: bool = False
+    """Indexes each element of an array."""
+
+
+@dataclass(frozen=True)
+class IndexProblem:
+    """A difference between an index and a record, or the reason why a build has failed."""
+
+    kind: Literal["missingEntry", "staleEntry", "duplicate", "invalidRecord"]
+    key: bytes
+    other_key: bytes | None
+    """For a duplicate, the key of the other record."""
+    message: str
+    repaired: bool
+
+
+@dataclass(frozen=True)
+class IndexStatus:
+    prefix: bytes
+    name: str
+    fields: list[IndexField]
+    unique: bool
+    state: Literal["building", "ready", "failed", "dropping"]
+    """Only a ready index serves queries."""
+    records_indexed: int
+    records_estimate: int | None
+    """During a build, the approximate number of records."""
+    failure: IndexProblem | None
+
+
+@dataclass(frozen=True)
+class IndexVerification:
+    records_checked: int
+    entries_checked: int
+    problem_count: int
+    problems: list[IndexProblem]
+    """The first 1,000 problems."""

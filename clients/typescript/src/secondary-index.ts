@@ -1,0 +1,153 @@
+import { readBytes, type Bytes, type BytesMember } from "./bytes.js";
+import { KvError } from "./error.js";
+import { indexCall, IndexReader } from "./index-reader.js";
+import type { CallOptions } from "./options.js";
+import type { Transport } from "./transport.js";
+import type { Call } from "./wire.js";
+
+/** A field of an index. A record in which it is missing or null is left out. */
+export interface IndexField {
+  /** A JSON Pointer, such as `/address/city`. */
+  pointer: string;
+  /** The default is `text`. */
+  type?: "text" | "integer" | "number" | "boolean" | "time" | "uuid";
+  /** Converts stored and queried text to lower case. */
+  lowercase?: boolean;
+  /** Indexes each element of an array. */
+  each?: boolean;
+}
+
+export interface IndexDefinition {
+  fields: readonly IndexField[];
+  /** Refuses a second record with the same values, with the reason `UNIQUE_VIOLATION`. */
+  unique?: boolean;
+}
+
+/** A difference between an index and a record, or the reason why a build has failed. */
+export interface IndexProblem {
+  kind: "missingEntry" | "staleEntry" | "duplicate" | "invalidRecord";
+  key: Uint8Array;
+  /** For a duplicate, the key of the other record. */
+  otherKey: Uint8Array | undefined;
+  message: string;
+  repaired: boolean;
+}
+
+export interface IndexStatus extends Required<IndexDefinition> {
+  prefix: Uint8Array;
+  name: string;
+  /** Only a ready index serves queries. */
+  state: "building" | "ready" | "failed" | "dropping";
+  recordsIndexed: number;
+  /** During a build, the approximate number of records. */
+  recordsEstimate: number | undefined;
+  failure: IndexProblem | undefined;
+}
+
+export interface IndexVerification {
+  recordsChecked: number;
+  entriesChecked: number;
+  problemCount: number;
+  /** The first 1,000 problems. */
+  problems: IndexProblem[];
+}
+
+type ProblemJson = Pick<IndexProblem, "kind" | "message"> & BytesMember<"key" | "otherKey"> & { repaired?: boolean };
+
+/** @internal */
+export type StatusJson = Omit<IndexStatus, "prefix" | "failure"> & BytesMember<"prefix"> & { failure?: ProblemJson };
+
+interface VerificationJson extends Pick<IndexVerification, "recordsChecked" | "entriesChecked"> {
+  problems: ProblemJson[];
+  cursor?: string;
+}
+
+/** A longer wait repeats the request. */
+const pollMs = 5000;
+const problemsMax = 1000;
+
+/** An index of the JSON values under a key prefix. The cluster keeps it up to date with every write. */
+export class Index extends IndexReader {
+  readonly #transport: Transport;
+  readonly #call: Pick<Call, "path" | "query">;
+
+  /** @internal */
+  constructor(transport: Transport, prefix: Bytes, name: string) {
+    super(transport, prefix, name);
+    this.#transport = transport;
+    this.#call = indexCall(transport, prefix, name);
+  }
+
+  /**
+   * Declares the index, and waits until it is built unless `wait` is false. Declaring the same index again does
+   * nothing, except that it restarts a failed build. A build that fails throws a `KvError` with the reason
+   * `UNIQUE_VIOLATION` or `NOT_INDEXABLE`.
+   */
+  async create({ fields, unique }: IndexDefinition, { wait = true, signal }: CallOptions & { wait?: boolean } = {}):
+    Promise<IndexStatus> {
+    const call = { path: "", waitMs: wait ? pollMs : 0, signal };
+    let json = await this.#send<StatusJson>("create", { ...call, method: "PUT", body: { fields, unique } });
+    while (wait && json.state === "building") json = await this.#send("describe", { ...call, method: "GET" });
+    if (wait && json.state !== "ready") throw buildError(json);
+    return readStatus(json);
+  }
+
+  /** Returns the definition and the state. Throws `NOT_FOUND` if the index does not exist. */
+  async status({ signal }: CallOptions = {}): Promise<IndexStatus> {
+    return readStatus(await this.#send("describe", { method: "GET", path: "", signal }));
+  }
+
+  /** Compares the index with its records while writes continue, and optionally repairs the differences. */
+  async verify({ repair, signal }: CallOptions & { repair?: boolean } = {}): Promise<IndexVerification> {
+    const total: IndexVerification = { recordsChecked: 0, entriesChecked: 0, problemCount: 0, problems: [] };
+    let cursor: string | undefined;
+    do {
+      const call = { method: "POST", path: "/verify", body: { repair, cursor }, signal };
+      const part: VerificationJson = await this.#send("verify", call);
+      total.recordsChecked += part.recordsChecked;
+      total.entriesChecked += part.entriesChecked;
+      total.problemCount += part.problems.length;
+      total.problems.push(...part.problems.slice(0, problemsMax - total.problems.length).map(readProblem));
+      cursor = part.cursor;
+    } while (cursor !== undefined);
+    return total;
+  }
+
+  /** Removes the index, keeps its records, and returns whether it existed. */
+  async drop({ signal }: CallOptions = {}): Promise<boolean> {
+    const call = { method: "POST", path: "/drop", body: {}, waitMs: pollMs, signal };
+    const step = () => this.#send<{ existed: boolean; done: boolean }>("drop", call);
+    const first = await step();
+    for (let progress = first; !progress.done;) progress = await step();
+    return first.existed;
+  }
+
+  #send<T>(action: string, call: Call): Promise<T> {
+    const { path, query } = this.#call;
+    return this.#transport.json(
+      { ...call, operation: `index.${action}`, path: path + call.path, query: { ...query, waitMs: call.waitMs } });
+  }
+}
+
+/** @internal */
+export function readStatus(json: StatusJson): IndexStatus {
+  const { name, fields, unique, state, recordsIndexed, recordsEstimate, failure } = json;
+  return {
+    prefix: readBytes(json, "prefix"), name, fields, unique, state, recordsIndexed, recordsEstimate,
+    failure: failure && readProblem(failure),
+  };
+}
+
+function readProblem(json: ProblemJson): IndexProblem {
+  const { kind, message, repaired = false } = json;
+  const otherKey = kind === "duplicate" ? readBytes(json, "otherKey") : undefined;
+  return { kind, key: readBytes(json, "key"), otherKey, message, repaired };
+}
+
+function buildError({ name, failure }: StatusJson): KvError {
+  const [reason, detail] = failure
+    ? [failure.kind === "duplicate" ? "UNIQUE_VIOLATION" : "NOT_INDEXABLE",
+      `The build of the index '${name}' has failed: ${failure.message}`]
+    : ["INDEX_NOT_READY", `The index '${name}' was dropped during its build.`];
+  return new KvError({ code: "FAILED_PRECONDITION", reason, detail, index: name });
+}
