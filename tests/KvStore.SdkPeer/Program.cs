@@ -5,6 +5,9 @@ using KvStore.SdkPeer;
 
 var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 Dictionary<string, object[]> clients = [];
+// The classes are not named here, because a build for an earlier release omits those that its SDK cannot compile.
+var commandTypes = typeof(Connection).Assembly.GetTypes()
+    .Where(type => type.GetConstructor([typeof(Connection)]) is not null).ToList();
 while (Console.ReadLine() is { } line)
 {
     var request = JsonSerializer.Deserialize<Request>(line, json)!;
@@ -12,10 +15,7 @@ while (Console.ReadLine() is { } line)
     {
         var connection = new Connection();
         clients[request.Client] = commands =
-        [
-            connection, new KeyCommands(connection), new TransactionCommands(connection), new WatchCommands(connection),
-            new LockCommands(connection), new QueueCommands(connection),
-        ];
+            [connection, .. commandTypes.Select(type => Activator.CreateInstance(type, connection)!)];
     }
     _ = Task.Run(() => AnswerAsync(commands, request));
 }

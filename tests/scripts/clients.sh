@@ -19,6 +19,7 @@ if [ "${1:-}" = --release ]; then
   sdks=$release_root
   shift 2
   cp -p "$root"/tests/KvStore.SdkPeer/*.cs{,proj} "$sdks/tests/KvStore.SdkPeer"
+  [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks/tests/KvStore.SdkPeer/IndexCommands.cs"
 fi
 peer=$sdks/tests/KvStore.SdkPeer/bin/$configuration/net10.0/KvStore.SdkPeer.dll
 if stale "$peer" "$sdks"/{src/KvStore.Client,tests/KvStore.SdkPeer}; then (root=$sdks; build tests/KvStore.SdkPeer); touch "$peer"; fi

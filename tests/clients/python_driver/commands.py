@@ -7,7 +7,7 @@ import kvstore
 from kvstore import update
 
 from .calling import collect, done, first
-from .data import DataCommands
+from .indexes import IndexCommands
 
 TTL = 600
 
@@ -16,7 +16,7 @@ def describe_fence(held: Any) -> dict[str, object]:
     return {"lock": held.fence.lock, "token": held.fence.token}
 
 
-class Commands(DataCommands):
+class Commands(IndexCommands):
     """Adds the commands for watches, leases, locks, elections and queues."""
 
     def __init__(self, is_blocking: bool) -> None:

@@ -1,9 +1,13 @@
+import time
+from contextlib import closing
 from pathlib import Path
 
 from harness.cluster import AUTHORITY, CERTIFICATES, SECURE
 from harness.drivers import Client, Driver, error_of
+from harness.issuer import Issuer
 from harness.scenario import Lane, scenario
 from harness.stage import Stage
+from harness.waiting import wait_until
 
 
 def connect_with(stage: Stage, settings: str, driver: Driver | None = None) -> Client:
@@ -43,5 +47,29 @@ def calls_and_watches_survive_a_rotated_password(stage: Stage) -> None:
         file.write_text("the second password\n")
         SECURE.kvctl("user", "password", user, stdin=file.read_text())
         assert b"TOKEN_EXPIRED" in watch.read()
+    sums = [str(kv.increment(key)) for kv in clients]
+    assert [[kv.next_change(key)[2] for _ in clients] for kv in clients] == [sums] * len(clients)
+
+
+@scenario(Lane.SECURE, together=True)
+def calls_and_watches_use_the_newest_token_of_a_file(stage: Stage) -> None:
+    key, file, later = stage.name, Path(f"{stage.name}.token").absolute(), time.time() + 3600
+    with closing(Issuer(f"i{stage.name[:16]}")) as issuer:
+        issuer.register(later)
+        valid, stranger = issuer.sign("app", later), issuer.sign("stranger", later)
+        file.write_text(f"{valid}\n")
+        clients = [connect_with(stage, f"TokenFile={file}", driver) for driver in stage.drivers]
+        assert [kv.get(key) for kv in clients] == [None] * len(clients)
+        file.write_text(stranger)
+        # A client may use a file's earlier token for one second.
+        time.sleep(1.1)
+        assert {error_of(kv.get, key).code for kv in clients} == {"UNAUTHENTICATED"}
+        file.write_text(issuer.sign("app", expiry := time.time() + 3))
+    watches = [kv.start("watch", key) for kv in clients]
+    wait_until(lambda: time.time() > expiry + 1)
+    # The watches have been closed or refused by now, and wait for a new token.
+    file.write_text(valid)
+    for watch in watches:
+        watch.result()
     sums = [str(kv.increment(key)) for kv in clients]
     assert [[kv.next_change(key)[2] for _ in clients] for kv in clients] == [sums] * len(clients)
