@@ -371,7 +371,7 @@ describe("a cluster with TLS", () => {
       await listed(page).waitFor();
       assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
       assert.deepEqual(await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
-        ["Keys", "Locks", "Queues"]);
+        ["Keys", "Indexes", "Locks", "Queues"]);
 
       await page.goto(`${cluster.origin}/#/keys?prefix=app/&key=app/colour`);
       await click(page, "Edit");
