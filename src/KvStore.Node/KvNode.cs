@@ -359,6 +359,9 @@ public sealed class KvNode : IDisposable
     public NodeStatus Status() =>
         new(Id, ClusterId, NotReady, [.. _replicas.View.Replicas.Select(StatusOf)], _wal.Bytes);
 
+    /// <summary>Returns the status of this node's replica of the group, or null if it has none.</summary>
+    public ReplicaStatus? StatusOf(GroupId group) => _replicas.View.Find(group) is { } found ? StatusOf(found) : null;
+
     private ReplicaStatus StatusOf(GroupReplica replica) =>
         ReplicaStatus.Of(replica, _services.Time.Now, _runtime.Transactions.Torn.Of(replica.Group));
 

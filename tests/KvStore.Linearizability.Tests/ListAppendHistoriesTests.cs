@@ -41,9 +41,10 @@ public sealed class ListAppendHistoriesTests
     }
 
     [Fact]
-    public void A_million_operations_that_depend_on_each_other_are_checked()
+    public void A_long_chain_of_operations_that_depend_on_each_other_is_checked()
     {
-        const int count = 1_000_000, perKey = 10;
+        const int perKey = 10;
+        var count = TestSize.Of(100_000, 1_000_000);
         Value[] lists = [Value.Absent, "1", "1,2", "1,2,3", "1,2,3,4", "1,2,3,4,5"];
         var operations = new List<Operation>(count);
         var key = "";

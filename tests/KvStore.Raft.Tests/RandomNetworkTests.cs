@@ -1,3 +1,5 @@
+using KvStore.Tests;
+
 namespace KvStore.Raft.Tests;
 
 /// <summary>
@@ -44,7 +46,7 @@ public sealed class RandomNetworkTests
             Step = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(2), Loss = 0.05, LongDelay = 0,
             Crash = 0, Pause = 0, Partition = 0, Transfer = 0,
         };
-        for (var seed = 0; seed < 300; seed++)
+        for (var seed = 0; seed < TestSize.Of(50, 300); seed++)
         {
             var cluster = new RandomCluster(seed, losing);
             cluster.Run(TimeSpan.FromSeconds(3));

@@ -6,22 +6,15 @@ namespace KvStore.Simulation.Tests;
 public sealed class MetamorphicTests
 {
     [Fact]
-    public async Task Clients_see_the_same_with_and_without_moves_restarts_and_a_restore()
+    public async Task Clients_see_the_same_with_and_without_disturbances_and_a_seed_is_independent_of_earlier_ones()
     {
-        var lines = await RunAsync("--runs", "12");
+        var lines = await RunAsync("--runs", "12", "--trace");
+        var alone = (await RunAsync("--seed", "12", "--trace")).Where(IsTrace).ToList();
 
         Assert.Contains("never succeeded: none", lines);
         Assert.StartsWith("12 of 12 seeds passed", lines[^1], StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_seed_has_the_same_trace_alone_and_after_another_seed()
-    {
-        var alone = (await RunAsync("--seed", "2", "--trace")).Where(IsTrace).ToList();
-        var second = (await RunAsync("--runs", "2", "--trace")).Where(IsTrace).TakeLast(alone.Count);
-
         Assert.NotEmpty(alone);
-        Assert.Equal(alone, second);
+        Assert.Equal(alone, lines.Where(IsTrace).TakeLast(alone.Count));
 
         static bool IsTrace(string line) => line.Split(' ')[0] is "Undisturbed" or "Disturbed";
     }

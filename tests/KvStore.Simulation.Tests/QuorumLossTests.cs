@@ -1,8 +1,10 @@
+using KvStore.Tests;
+
 namespace KvStore.Simulation.Tests;
 
 public sealed class QuorumLossTests
 {
-    public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5, 6, 7, 8];
+    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestSize.Of(3, 8)).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

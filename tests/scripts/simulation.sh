@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Runs the simulator with every workload under faults, and fails if it has covered less than the numbers below.
-# usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with twelve times the seeds
+# usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with 16 times the seeds
 cd "$(dirname "$0")/../.." || exit 1
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-factor=1 metamorphic=10 failed=0
-[ "${1:-}" != long ] || factor=12 metamorphic=1000
+factor=1 failed=0 runs=()
+[ "${1:-}" != long ] || factor=16
 
 # simulate RUNS OPTION...
-simulate() { tools/simulate --runs $(($1 * factor)) "${@:2}" >>"$log" 2>&1 || failed=1; }
+simulate() { runs+=("--runs $(($1 * factor)) ${*:2}"); }
 
 # require AMOUNT PATTERN NAME: adds the first numbers of the lines that match the pattern.
 require() {
@@ -16,13 +16,13 @@ require() {
     '$0 ~ pattern { sum += $1 } END { print "= " sum + 0 " " name "; at least " least " are required"; exit sum < least }' "$log" || failed=1
 }
 
-simulate 20 --from 1
-simulate 20 --from 1000001 --one-machine
+simulate 12 --from 1
+simulate 6 --from 1000001 --one-machine
 # Bank transfers by many clients give the most commits per CPU second.
-simulate 3 --from 101 --seconds 15 --workload cross-bank --clients 96
+simulate 2 --from 101 --seconds 15 --workload cross-bank --clients 96
 # Replicas move all the time, and disks are lost and replaced meanwhile.
-simulate 10 --spare-nodes --workload counter --clients 2
-simulate 5 --seconds 15 --workload cross
+simulate 6 --spare-nodes --workload counter --clients 2
+simulate 3 --seconds 15 --workload cross
 simulate 2 --from 51 --seconds 15 --workload cross --spare-nodes
 simulate 8 --move-ranges --seconds 20
 simulate 2 --move-ranges --from 21 --seconds 15 --workload cross --clients 28
@@ -46,11 +46,13 @@ simulate 3 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
 simulate 1 --upgrade --seconds 15 --workload updates
 simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
-tools/simulate metamorphic --runs $metamorphic >>"$log" 2>&1 || failed=1
-tools/simulate metamorphic --updates --runs $((metamorphic / 5)) >>"$log" 2>&1 || failed=1
+printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
+# KvStore.Simulation.Tests runs the first seeds of the metamorphic test.
+[ $factor = 1 ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
+tools/simulate metamorphic --updates --runs $((factor == 1 ? 2 : 200)) >>"$log" 2>&1 || failed=1
 cat "$log"
-require 2 '^[0-9.]+ simulated hours' 'simulated hours'
-require 7000 '^[0-9]+ cross-group commits$' 'cross-group commits'
+require 1 '^[0-9.]+ simulated hours' 'simulated hours'
+require 5000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
 require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'

@@ -1,19 +1,18 @@
-using System.Globalization;
 using KvStore.Backup.Catalog;
+using KvStore.Tests;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
 /// kvctl's own code on virtual clusters: whatever fails, what is restored is what was acknowledged.
-/// KVSTORE_BACKUP_SEEDS=N runs more seeds.
 /// </summary>
 public sealed class BackupFaultTests
 {
     private static readonly InvalidOperationException Killed = new("kvctl was killed");
+    private static readonly int Stride = TestSize.Of(3, 1);
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1,
-        int.Parse(Environment.GetEnvironmentVariable("KVSTORE_BACKUP_SEEDS") ?? "2", CultureInfo.InvariantCulture))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestSize.Of(1, 20))];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -21,11 +20,11 @@ public sealed class BackupFaultTests
         Disturbed((ulong)seed, BackupBug.None);
 
     [Fact]
-    public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None);
+    public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, 1);
 
     [Fact]
     public void A_backup_goes_on_when_any_step_fails_after_it_took_effect() =>
-        FailAtEachStep(new IOException("the connection is lost"), BackupBug.None);
+        FailAtEachStep(new IOException("the connection is lost"), BackupBug.None, Stride);
 
     [Fact]
     public void A_restore_is_killed_after_each_of_its_steps()
@@ -58,7 +57,7 @@ public sealed class BackupFaultTests
     public void A_planted_bug_is_found(BackupBug bug, string finding)
     {
         Action run =
-            bug == BackupBug.GapAfterLeaderChange ? () => Disturbed(1, bug) : () => FailAtEachStep(Killed, bug);
+            bug == BackupBug.GapAfterLeaderChange ? () => Disturbed(1, bug) : () => FailAtEachStep(Killed, bug, 1);
         Assert.Contains(finding, Record.Exception(run)?.Message, StringComparison.Ordinal);
     }
 
@@ -86,12 +85,12 @@ public sealed class BackupFaultTests
     }
 
     /// <summary>Through the start of a log, segments, three full backups, and the pruning of the first.</summary>
-    private static void FailAtEachStep(Exception failure, BackupBug bug)
+    private static void FailAtEachStep(Exception failure, BackupBug bug, int stride)
     {
         using var scene = new BackupScene(1, bug: bug);
         scene.Options =
             scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(3), Retention = TimeSpan.FromSeconds(0.1) };
-        for (var step = 1; ; step++)
+        for (var step = 1; ; step += stride)
         {
             scene.EndKvctl();
             scene.Storage.Files.Clear();

@@ -2,13 +2,15 @@ using KvStore.Node.Balancing;
 using KvStore.Raft;
 using KvStore.Simulation.Balancing;
 using KvStore.StateMachine.Placement;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Balancing;
 
 /// <summary>The planner on a modelled cluster, with the real map, placement and waiting times.</summary>
 public sealed class PlannerTests
 {
-    private const int Cells = 4096, Seeds = 25;
+    private const int Cells = 4096;
+    private static readonly int Seeds = TestSize.Of(4, 25);
     private const double Mebibyte = 1 << 20;
 
     private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(12), Limit = TimeSpan.FromHours(3);

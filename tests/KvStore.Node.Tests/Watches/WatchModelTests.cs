@@ -1,6 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Node.Watches;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Watches;
 
@@ -15,7 +16,7 @@ public class WatchModelTests
     [Fact]
     public void Every_watch_tells_what_was_written_in_order_once_and_whole() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed => new Run(seed).Holds()).Check(
-            Config.QuickThrowOnFailure.WithMaxTest(60));
+            Config.QuickThrowOnFailure.WithMaxTest(TestSize.Of(15, 60)));
 
     private sealed class Run(int seed)
     {

@@ -22,6 +22,7 @@ internal static class SimulateCommand
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
                         [--paged-index] [--upgrade]
+               simulate --batch    reads one of these command lines per line of standard input
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients

@@ -272,9 +272,7 @@ internal sealed class VirtualCluster : IDisposable
     public RangeDescriptor RangeOf(string key) => Map.Resolve(KeyspaceId.Default, Encoding.UTF8.GetBytes(key))!;
 
     public VirtualNode? LeaderOf(GroupId group) =>
-        Up.Where(node => node.Node.Leads(group))
-            .OrderByDescending(node => node.Node.Status().Replicas.Single(replica => replica.Group == group).Term)
-            .FirstOrDefault();
+        Up.Where(node => node.Node.Leads(group)).MaxBy(node => node.Node.TermOf(group));
 
     public VirtualNode WaitForLeaderOf(GroupId group)
     {
@@ -338,7 +336,7 @@ internal sealed class VirtualCluster : IDisposable
     }
 
     public ReplicaStatus StatusOf(VirtualNode node, GroupId group) =>
-        node.Node.Status().Replicas.Single(replica => replica.Group == group);
+        node.Node.StatusOf(group) ?? throw new InvalidOperationException($"Node {node.Id} lacks group {group}.");
 
     /// <summary>
     /// Waits until all replicas of a group have applied the same entries and have equal state hashes.

@@ -4,6 +4,7 @@ using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Tests.FileSystem;
+using KvStore.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit.Abstractions;
 
@@ -28,7 +29,7 @@ public sealed class KillTests(ITestOutputHelper output)
     {
         var directory = System.IO.Directory.CreateTempSubdirectory("kvstore-kill-").FullName;
         var random = new Random(1);
-        for (var round = 1; round <= Rounds(6); round++)
+        for (var round = 1; round <= Rounds(TestSize.Of(3, 20)); round++)
         {
             using var writer = Start(directory + "/group");
             var begun = Follow(writer, random, process => process.Kill());
