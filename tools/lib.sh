@@ -42,10 +42,18 @@ stale() {
   [ -n "$(find "$@" "$root/Directory.Build.props" "$root/Directory.Packages.props" "$root/tools/kvprofile/kvstore.mibc" \( -name bin -o -name obj \) -prune -o -type f -newer "$output" -print -quit)" ]
 }
 
+# locking_checkout COMMAND...: runs a command that restores or builds projects of the checkout. Two such commands would
+# overwrite each other's files. The compiler server outlives the command, so it must not inherit the lock.
+locking_checkout() {
+  mkdir -p "$root/artifacts"
+  if command -v flock >/dev/null; then flock --close "$root/artifacts/checkout.lock" "$@"; else "$@"; fi
+}
+
 # compile ARGUMENT...: runs dotnet without analyzers and prints each finished project. The full output goes to $log.
 compile() {
-  local began=$SECONDS line
-  dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
+  local began=$SECONDS line runner=locking_checkout
+  [ "$1" = build ] || runner=command # Publishing has its own intermediate folders.
+  $runner dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
     case $line in
       *"Determining projects to restore"*) echo "  restoring packages" ;;
       *" -> "*.dll) echo "${line% -> *} ($((SECONDS - began)) s)" ;;

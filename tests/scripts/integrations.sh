@@ -26,7 +26,7 @@ offline() {
   fi
 }
 
-quietly dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
+quietly locking_checkout dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
 
 # The copy has the repository's package versions, analyzers and style rules, but none of the product's sources.
 tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.{props,targets} Directory.Packages.props \

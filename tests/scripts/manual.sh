@@ -70,7 +70,9 @@ options_exist() {
     tools/simulate\ metamorphic*) for i in "${!words[@]}"; do [ "${words[i]}" != --runs ] || words[i + 1]=1; done ;;
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
     tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
-      case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac ;;
+      case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac
+      echo "${words[*]:1}" >>"$home/simulations"
+      return ;;
     *) return ;;
   esac
   (cd "$checkout" && "${words[@]}") >"$home/out" 2>"$home/err" </dev/null || code=$?
@@ -171,6 +173,11 @@ for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort &
   fi
   while IFS= read -r command <&4; do elsewhere "$command" || options_exist "$command"; done 4< <(grep -oE '`tools/(jepsen run|soak|simulate)[^`]*`' "$root/$page" | tr -d '`')
 done
+if [ -s "$home/simulations" ]; then
+  page="the simulations" code=0
+  sort -u "$home/simulations" | tools/simulate --batch >"$home/out" 2>"$home/err" || code=$?
+  [ $code -lt 2 ] || fail "exit code $code"
+fi
 echo "= $commands commands"
 [ $# -eq 0 ] || exit 0
 [ $commands -ge 40 ] || { echo "so few commands were found"; exit 1; }

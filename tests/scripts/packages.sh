@@ -158,7 +158,7 @@ project other/central "$(references "$root")" '<PackageReference Include="Grpc.A
 project plain "$(references "$root")" '<PackageReference Include="Grpc.AspNetCore" Version="2.85.0" />'
 for app in other/central plain; do
   service_program >$app/Program.cs
-  quietly dotnet build $app -c Release -p:BuildProjectReferences=false
+  quietly locking_checkout dotnet build $app -c Release -p:BuildProjectReferences=false
 done
 with_node "project references" other/central/bin/Release/net10.0/app
 tour "project references, three nodes" "$KVCTL_ENDPOINTS" plain/bin/Release/net10.0/app

@@ -43,7 +43,7 @@ start_new_cluster() {
 # build_copy FOLDER OPTION...: builds a program outside the checkout, so that the project's analyzer rules do not apply.
 build_copy() {
   cp -r "$folder/$1" "$work/$1"
-  quietly dotnet build "$work/$1" -c $configuration -v q -nologo -p:RunAnalyzers=false "${@:2}"
+  quietly locking_checkout dotnet build "$work/$1" -c $configuration -v q -nologo -p:RunAnalyzers=false "${@:2}"
 }
 
 same() { [ "$2" = "$3" ] || { echo "$release: $1: expected '$3', got '$2'"; tail -n 5 "$work"/*.log; exit 1; }; }

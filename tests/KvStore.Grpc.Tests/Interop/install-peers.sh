@@ -6,6 +6,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 
 packages=(python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc nftables iproute2 curl xz-utils zstd)
+command -v clang >/dev/null || command -v gcc >/dev/null || packages+=(gcc libc6-dev zlib1g-dev)
 command -v systemd-analyze >/dev/null || packages+=(systemd)
 command -v node >/dev/null && command -v npm >/dev/null || packages+=(nodejs npm)
 missing=()

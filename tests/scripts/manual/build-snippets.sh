@@ -3,7 +3,7 @@
 # usage: build-snippets.sh DIRECTORY
 # A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
-root=$(cd "$(dirname "$0")/../../.." && pwd)
+. "$(dirname "$0")/../../../tools/lib.sh"
 mkdir -p "$1"
 cd "$1"
 cat >snippets.csproj <<END
@@ -73,4 +73,4 @@ done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
 # The first program and the snippets that sign in run separately, on the cluster that their page has prepared.
 { echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
-dotnet build "$1" -c Release -v q -nologo -clp:NoSummary -o "$1/out" >"$1/log" 2>&1 || { grep -E 'error' "$1/log" | sort -u; exit 1; }
+locking_checkout dotnet build "$1" -c Release -v q -nologo -clp:NoSummary -o "$1/out" >"$1/log" 2>&1 || { grep -E 'error' "$1/log" | sort -u; exit 1; }
