@@ -1,3 +1,4 @@
+using KvStore.Client.Indexes;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -26,6 +27,9 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
     /// <summary>The prefixes inside which the keyspace may be split, in key order.</summary>
     public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 
+    /// <summary>The indexes that are not being dropped. Only <see cref="KvClusterMap.Keyspaces"/> lists them.</summary>
+    public IReadOnlyList<KvIndexDefinition> Indexes { get; init; } = [];
+
     /// <summary>
     /// The revision of the keyspace before its first write. It is above the revisions of any dropped keyspace with the
     /// same name.
@@ -47,5 +51,6 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
         Placement = KvPlacement.From(keyspace.Placement),
         SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? []
             : [.. keyspace.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
+        Indexes = keyspace.Indexes.Count == 0 ? [] : [.. keyspace.Indexes.Select(KvIndexDefinition.From)],
     };
 }

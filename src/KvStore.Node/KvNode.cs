@@ -2,6 +2,7 @@ using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
@@ -54,7 +55,9 @@ public sealed class KvNode : IDisposable
         Locks = new LockOperations(_replicas, runtime.Calls, runtime.LockWaits, Reads);
         Users = new UserTableCache(_replicas, Reads, services.Time);
         Backups = new BackupOperations(_replicas, Reads, Writes, HandOffs);
-        Snapshots = new SnapshotOperations(_replicas, Calls, KeyLocks, runtime.HandOffWaits, Writes);
+        Indexes = new IndexOperations(_replicas, Keyspaces, runtime.HandOffWaits, services.WallClock);
+        IndexQueries = new IndexQueries(Indexes, ConsistentReads);
+        IndexVerifier = new IndexVerifier(Indexes, ConsistentReads, Snapshots, Calls);
         SpaceAlarms = new SpaceAlarms(_replicas);
         if (options.Scrub is { } scrub)
         {
@@ -206,7 +209,15 @@ public sealed class KvNode : IDisposable
 
     internal BackupOperations Backups { get; }
 
-    internal SnapshotOperations Snapshots { get; }
+    internal SnapshotOperations Snapshots => _runtime.Snapshots;
+
+    internal ConsistentReads ConsistentReads => _runtime.ConsistentReads;
+
+    internal IndexOperations Indexes { get; }
+
+    internal IndexQueries IndexQueries { get; }
+
+    internal IndexVerifier IndexVerifier { get; }
 
     internal KeyspaceOperations Keyspaces => _runtime.Keyspaces;
 

@@ -63,6 +63,8 @@ public sealed record NodeOptions
     /// The combined rate limit for the Raft snapshots and range copies that the node sends, or 0 for no limit.
     /// </summary>
     public long CopyBytesPerSecondMax { get; init; }
+    /// <summary>The combined rate limit of the index builds that the node drives.</summary>
+    public int IndexBuildRecordsPerSecond { get; init; } = 20_000;
     /// <summary>The scrubber's settings, or null if the node has no scrubber, as in simulations.</summary>
     public ScrubOptions? Scrub { get; init; }
     /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>

@@ -6,6 +6,7 @@ using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Leadership;
 using KvStore.Node.Leases;
@@ -17,6 +18,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Reports;
 using KvStore.Node.Routing;
 using KvStore.Node.Runtime;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Snapshots;
 using KvStore.Node.Startup;
 using KvStore.Node.Transactions;
@@ -124,7 +126,13 @@ internal sealed class NodeRuntime
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, leases, Transactions, moving,
             failure, time, () => IsStopping);
         Keyspaces = new KeyspaceOperations(Registry, Calls, HandOffWaits, time);
-        _queries = new QueryServer(Reads, RangeReports, Keyspaces, options.LeaderTimeout);
+        Snapshots = new SnapshotOperations(Registry, Calls, Transactions.KeyLocks, HandOffWaits, Writes);
+        var keyReads = new KeyReads(Registry, Reads, Calls, options.LeaderTimeout, time);
+        ConsistentReads = new ConsistentReads(Registry, Calls, keyReads, Snapshots);
+        var indexBuilder = new IndexBuilder(Registry, Calls, Keyspaces, ConsistentReads,
+            new BuildPace(options.IndexBuildRecordsPerSecond, HandOffWaits, time), time, () => IsStopping, failure,
+            logger);
+        _queries = new QueryServer(Reads, RangeReports, Keyspaces, keyReads, options.LeaderTimeout);
         var corrupt = new CorruptReplicaReplacer(directory, () => View, Calls, removal, logger);
         _background.AddTimer(corrupt.Look);
 
@@ -134,7 +142,7 @@ internal sealed class NodeRuntime
         var leaderServices = new LeaderServices(Calls, Balancer)
         {
             SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
-            FoundersVersion = () => Membership.InitialMembersVersion,
+            FoundersVersion = () => Membership.InitialMembersVersion, BuildIndexes = indexBuilder.StartBuilds,
         };
         var longApply = new SlowApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
@@ -203,6 +211,8 @@ internal sealed class NodeRuntime
     public ReadPath Reads { get; }
     public GroupExistenceCheck Groups { get; }
     public KeyspaceOperations Keyspaces { get; }
+    public SnapshotOperations Snapshots { get; }
+    public ConsistentReads ConsistentReads { get; }
 
     public TransactionDispatcher Transactions { get; }
 

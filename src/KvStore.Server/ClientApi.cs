@@ -7,6 +7,7 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Etcd;
 using KvStore.Server.Grpc;
 using KvStore.Server.Http;
+using KvStore.Server.Indexes;
 using KvStore.Server.Keys;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Leases;
@@ -87,6 +88,7 @@ internal sealed class ClientApi : IDisposable
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),
             Protocol.V1.Keyspaces.BindService(new KeyspacesService(node, ranges, router, time)),
+            Protocol.V1.Indexes.BindService(new IndexesService(node, access.Gate, time)),
             Protocol.V1.Migration.BindService(new MigrationService(node, ranges, limits, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),

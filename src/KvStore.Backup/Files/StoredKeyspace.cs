@@ -31,6 +31,10 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StoredPlacement? Placement { get; init; }
 
+    /// <summary>The definitions of the indexes, whose entries are never saved. Absent if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<StoredIndex>? Indexes { get; init; }
+
     public static ulong IdOf(KvKeyspaceInfo? keyspace) => keyspace?.Created is null ? 0 : keyspace.Id;
 
     public static StoredKeyspace Of(KvKeyspaceInfo keyspace) =>
@@ -39,6 +43,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
             QuotaBytes = keyspace.QuotaBytes ?? 0, CreatedSecond = keyspace.Created?.ToUnixTimeSeconds() ?? 0,
             FirstRevision = keyspace.FirstRevision, Etcd = keyspace.IsEtcd,
             Placement = StoredPlacement.Of(keyspace.Placement),
+            Indexes = keyspace.Indexes.Count == 0 ? null : [.. keyspace.Indexes.Select(StoredIndex.Of)],
             SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? null
                 : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
         };
@@ -51,6 +56,9 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
 
     public bool IsWellFormed() => Modes.Contains(Sharding) && QuotaBytes >= 0 && FirstRevision <= long.MaxValue
         && Placement?.IsWellFormed() != false
-        && (SpreadPrefixes ?? []).TrueForAll(prefix =>
-            prefix is not null && prefix.Length % 2 == 0 && prefix.All(char.IsAsciiHexDigitLower));
+        && (SpreadPrefixes ?? []).TrueForAll(IsHexadecimal)
+        && (Indexes ?? []).TrueForAll(index => index?.IsWellFormed() == true && IsHexadecimal(index.Prefix));
+
+    private static bool IsHexadecimal(string? prefix) =>
+        prefix is not null && prefix.Length % 2 == 0 && prefix.All(char.IsAsciiHexDigitLower);
 }

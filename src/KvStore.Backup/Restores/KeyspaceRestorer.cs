@@ -61,6 +61,11 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         }
     }
 
+    /// <inheritdoc cref="IndexRestorer.DeclareAsync"/>
+    public Task DeclareIndexesAsync(RestoreSource source, CancellationToken cancellationToken) =>
+        IndexRestorer.DeclareAsync(client, source.Keyspaces.Select(keyspace => keyspace.Definition), target, notices,
+            cancellationToken);
+
     public async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var keyspaces = Selected(source, target).Select(each => each.Definition)

@@ -27,7 +27,8 @@ internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList
             foreach (var keyspace in segment.Definitions?.Live ?? [])
                 if (newest.ContainsKey((keyspace.Id, keyspace.Name))
                     || (keyspace.Id > first.LastId && keyspace.CreatedSecond < before))
-                    newest[(keyspace.Id, keyspace.Name)] = (keyspace, segment.Ranges);
+                    newest[(keyspace.Id, keyspace.Name)] =
+                        (IsPastRecoveryPoint(segment) ? KeepIndexes(keyspace) : keyspace, segment.Ranges);
         }
         var drops = segments.SelectMany(segment => segment.Definitions?.Dropped ?? []).ToLookup(drop => drop.Id);
         return
@@ -38,5 +39,12 @@ internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList
                     [.. each.Ranges.Where(range => range.Keyspace == each.Definition.Name)],
                     drops[each.Definition.Id].FirstOrDefault(drop => drop.SavedSecond < before)?.SavedSecond)),
         ];
+
+        bool IsPastRecoveryPoint(SegmentManifest segment) => segment.Written.ToUnixTimeSeconds() >= before;
+
+        // A segment that was written after the recovery point may lack an index that still existed at that point.
+        StoredKeyspace KeepIndexes(StoredKeyspace later) =>
+            newest.GetValueOrDefault((later.Id, later.Name)).Definition?.Indexes is not { } earlier ? later
+                : later with { Indexes = [.. earlier.UnionBy(later.Indexes ?? [], each => (each.Prefix, each.Name))] };
     }
 }

@@ -71,6 +71,9 @@ internal sealed class Restorer
         {
             if (keyspaces is not null) await keyspaces.PrepareAsync(source, cancellationToken).ConfigureAwait(false);
             await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
+            // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
+            if (Keyspaces is not null)
+                await Keyspaces.DeclareIndexesAsync(source, cancellationToken).ConfigureAwait(false);
             if (keyspaces is not null) await keyspaces.FinishAsync(source, cancellationToken).ConfigureAwait(false);
             await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }

@@ -8,6 +8,7 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Node.Calls.CallTasks;
 
 namespace KvStore.Node.Keyspaces;
 
@@ -19,6 +20,9 @@ public sealed class KeyspaceOperations
 {
     /// <summary>How long a change waits for a node that does not confirm that it has the new map.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1.5);
+
+    private static readonly NodeError OutdatedMap =
+        new(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time");
 
     private readonly ReplicaRegistry _replicas;
     private readonly GroupCalls _calls;
@@ -131,20 +135,26 @@ public sealed class KeyspaceOperations
     };
 
     /// <summary>Proposes a change of the cluster map, and waits until this node's map includes it.</summary>
-    private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
+    internal async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
     {
         Map.Require(ClusterFeature.Keyspaces);
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
         if (result.Status != CommandStatus.Ok)
-            throw Error(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
+            throw new NodeException(
+                NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal()));
+        return await CatchUpAsync(deadline) ? new KeyspaceId(result.Id)
+            : throw new NodeException(OutdatedMap with { OutcomeUnknown = true });
+    }
+
+    /// <summary>Returns this node's map when it includes every change that was recorded before the call.</summary>
+    /// <exception cref="NodeException">The meta group did not answer.</exception>
+    internal async Task<ClusterMap> ReadMapAsync(MonotonicTime deadline) =>
+        await CatchUpAsync(deadline) ? Map : throw new NodeException(OutdatedMap);
+
+    private async Task<bool> CatchUpAsync(MonotonicTime deadline)
+    {
         var revision = (await AskAsync(completed => _calls.ReadMapRevision(deadline, completed))).Revision;
-        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline)
-            ? new KeyspaceId(result.Id)
-            : throw new NodeException(
-                new NodeError(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time")
-                {
-                    OutcomeUnknown = true,
-                });
+        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline);
     }
 
     private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
@@ -171,19 +181,6 @@ public sealed class KeyspaceOperations
 
     private Task<CommandResult> CallAsync(GroupId group, GroupCommand command, MonotonicTime deadline) =>
         AskAsync(completed => _calls.Call(group, command, deadline, CallRetry.UntilAnswered, completed));
-
-    private static async Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
-    {
-        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        send((_, result, error) =>
-        {
-            if (error is null) done.SetResult(result);
-            else done.SetException(new NodeException(error));
-        });
-        // Await the task here instead of returning it. If the caller passed it directly to Task.WhenAll, the
-        // continuation would run on the thread pool, where the simulator cannot schedule it.
-        return await done.Task;
-    }
 
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

@@ -13,6 +13,9 @@ internal sealed record LeaderServices(GroupCalls Calls, Balancer Balancer)
     /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>
     public required Action<GroupReplica> DriveHandOffs { get; init; }
 
+    /// <inheritdoc cref="Indexes.IndexBuilder.StartBuilds"/>
+    public required Action BuildIndexes { get; init; }
+
     /// <inheritdoc cref="Membership.BootstrapHandshake.CommonVersion"/>
     public required Func<uint?> FoundersVersion { get; init; }
 }

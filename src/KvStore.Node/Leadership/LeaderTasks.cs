@@ -33,6 +33,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     private readonly ProposalQueue _proposals;
     private readonly DriverServices _services;
     private readonly Action<GroupReplica> _driveHandOffs;
+    private readonly Action _buildIndexes;
     private readonly ClusterVersionGuard _versions;
     private readonly LeaderProposals _duties;
     private readonly MembershipTasks _members;
@@ -50,7 +51,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         FollowerProgress followers, DriverServices services, LeaderServices leader)
     {
         (_replica, _raft, _clock, _proposals, _services) = (replica, raft, clock, proposals, services);
-        _driveHandOffs = leader.DriveHandOffs;
+        (_driveHandOffs, _buildIndexes) = (leader.DriveHandOffs, leader.BuildIndexes);
         _versions = new ClusterVersionGuard(services.Options.Id, services.Options.ElectionTimeoutMax);
         _duties = new LeaderProposals(replica, services, _versions, leader.FoundersVersion);
         _members = new MembershipTasks(replica, services, followers, leader.Calls);
@@ -73,6 +74,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         if (now < _nextLook) return;
         _nextLook = now + LookInterval;
         _driveHandOffs(_replica);
+        if (_replica.Group == GroupId.Meta) _buildIndexes();
         if (_replica.Machine is { Owned: var owned }) _replica.Load.Sample(owned, now);
     }
 

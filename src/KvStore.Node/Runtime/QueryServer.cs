@@ -4,6 +4,7 @@ using KvStore.Node.Keyspaces;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
 using KvStore.Node.Reports;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -18,7 +19,7 @@ namespace KvStore.Node.Runtime;
 
 /// <summary>Answers the <see cref="GroupQueries"/>, except for copy counts, which the replica's loop answers.</summary>
 internal sealed class QueryServer(ReadPath reads, RangeReports reports, KeyspaceOperations keyspaces,
-    TimeSpan lockTimeout)
+    KeyReads keyReads, TimeSpan lockTimeout)
     : IQueryServer
 {
     public void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed) =>
@@ -47,6 +48,8 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         { HasInheritedHoldsOfGroup: true } => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
             ReadConsistency.Linearizable, static (machine, _) => ListInheritedHolds(machine), CancellationToken.None),
         { HasRangesOfGroup: true } => ListRangesAsync(new GroupId(query.RangesOfGroup)),
+        { KeyRead: { } read } => keyReads.ServeAsync(read),
+        { GroupRevisions: { } read } => keyReads.ServeAsync(read),
         _ => CheckRangeAsync(query),
     };
 

@@ -1,12 +1,11 @@
-using Google.Protobuf;
 using KvStore.Node.Calls;
-using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Transactions;
 using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -50,7 +49,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
         FollowMovesAsync(map => TakeAsync(scope, map, deadline), deadline);
 
     /// <summary>Starts again with a newer map whenever a range has been split, moved or merged.</summary>
-    private async Task<T> FollowMovesAsync<T>(Func<ClusterMap, Task<T>> attempt, MonotonicTime deadline)
+    public async Task<T> FollowMovesAsync<T>(Func<ClusterMap, Task<T>> attempt, MonotonicTime deadline)
     {
         while (true)
         {
@@ -103,7 +102,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
         {
             await Task.WhenAll(scope.Cut(map).Select(part => HoldAsync(part.Range, new HoldSnapshot
             {
-                Route = RouteOf(part.Range), Id = id,
+                Route = SnapshotMessages.RouteOf(part.Range), Id = id,
                 TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds, HoldsMax = holdsMax,
             }, deadline)));
             return map;
@@ -132,23 +131,15 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");
 
-    private async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(RangeSnapshotIntervals part, Revision? since,
+    /// <inheritdoc cref="GroupQueries.CheckRange"/>
+    public async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(RangeSnapshotIntervals part, Revision? since,
         MonotonicTime deadline)
     {
-        var check = new RangeCheck { Route = RouteOf(part.Range) };
-        foreach (var (start, end) in part.Intervals)
-            check.Intervals.Add(new CheckedInterval
-            {
-                Start = UnsafeByteOperations.UnsafeWrap(start), End = UnsafeByteOperations.UnsafeWrap(end),
-            });
+        var check = SnapshotMessages.CheckOf(part);
         if (since is { } revision) check.Since = revision.Value;
-        var done = new TaskCompletionSource<(Revision, bool)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        calls.CheckRange(part.Range.Group, check, deadline, (_, result, error) =>
-        {
-            if (error is null) done.SetResult((result.Revision, result.Succeeded));
-            else done.SetException(new NodeException(error));
-        });
-        return await done.Task;
+        var reply =
+            await CallTasks.AskAsync(completed => calls.CheckRange(part.Range.Group, check, deadline, completed));
+        return (reply.Revision, reply.Succeeded);
     }
 
     /// <summary>
@@ -157,22 +148,22 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
     /// duration of the failed attempt. Smaller increases would need more attempts than fit into the few seconds that a
     /// client waits for a call.
     /// </summary>
-    private async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
+    public async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
     {
-        var keys = scope.Bounds.Select(bounds => new KeySpan(bounds.Start, bounds.End)).ToList();
         for (var lifetime = KeyLockTimeouts.SnapshotLifetime; ;)
         {
             var started = keyLocks.Now;
             // The loop needs no deadline check of its own, because this call throws once the deadline has passed.
-            if (await keyLocks.ReadRevisionsAsync(scope.Keyspaces, keys, lifetime, deadline) is { } locked)
+            if (await keyLocks.ReadRevisionsAsync(scope.Keyspaces, KeysOf, lifetime, deadline) is { } locked)
                 return [.. locked.Select(each => new RangeRevision(each.Range, each.Revision))];
             var elapsed = keyLocks.Now - started;
             lifetime = 2 * (elapsed > lifetime ? elapsed : lifetime);
             if (lifetime > LockLifetimeMax) lifetime = LockLifetimeMax;
         }
-    }
 
-    private static Route RouteOf(RangeDescriptor range) => new() { RangeId = range.Id.Value, Epoch = range.Epoch };
+        IReadOnlyList<KeySpan> KeysOf(KeyspaceId keyspace) =>
+            [.. scope.BoundsOf(keyspace).Select(bounds => new KeySpan(bounds.Start, bounds.End))];
+    }
 
     private ClusterMap RequireMap() =>
         replicas.View.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")

@@ -9,15 +9,19 @@ namespace KvStore.Node.SnapshotReads;
 /// <param name="Intervals">The intervals, which may overlap. If there are none, the snapshot covers all keys.</param>
 internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadOnlyList<KeyBounds> Intervals)
 {
+    /// <summary>The interval that replaces <see cref="Intervals"/> in the keyspace of an index.</summary>
+    public KeyBounds Entries { get; init; }
+
     /// <summary>The non-empty intervals, or a single interval of all keys if the scope lists no intervals.</summary>
-    public IEnumerable<KeyBounds> Bounds => Intervals.Count > 0 ? Intervals.Where(keys => !keys.IsEmpty) : [default];
+    public IEnumerable<KeyBounds> BoundsOf(KeyspaceId keyspace) =>
+        (keyspace.IsIndex ? [Entries] : Intervals.Count > 0 ? Intervals : [default]).Where(keys => !keys.IsEmpty);
 
     /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>
     public List<RangeSnapshotIntervals> Cut(ClusterMap map) =>
     [
         .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
             .Select(range => new RangeSnapshotIntervals(range,
-                [.. Bounds.Select(keys => keys.Within(range.Keys)).Where(keys => !keys.IsEmpty)]))
+                [.. BoundsOf(range.Keyspace).Select(keys => keys.Within(range.Keys)).Where(keys => !keys.IsEmpty)]))
             .Where(part => part.Intervals.Count > 0),
     ];
 }

@@ -80,7 +80,8 @@ public sealed class KeyLockOperations
     /// <summary>The same as the other overload, for one keyspace and with the usual lifetime of the locks.</summary>
     public Task<IReadOnlyList<RevisionUnderSharedLocks>?> ReadRevisionsAsync(KeyspaceId keyspace,
         IReadOnlyList<KeySpan> keys,
-        MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, KeyLockTimeouts.SnapshotLifetime, deadline);
+        MonotonicTime deadline) =>
+        ReadRevisionsAsync([keyspace], _ => keys, KeyLockTimeouts.SnapshotLifetime, deadline);
 
     /// <summary>
     /// Takes shared locks on the keys in each keyspace, records the revision of each range, and releases the locks.
@@ -89,8 +90,8 @@ public sealed class KeyLockOperations
     /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
     public Task<IReadOnlyList<RevisionUnderSharedLocks>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
-        IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline) =>
-        FollowMovesAsync(() => TryReadRevisionsAsync(keyspaces, keys, lockLifetime, deadline), deadline);
+        Func<KeyspaceId, IReadOnlyList<KeySpan>> keysOf, TimeSpan lockLifetime, MonotonicTime deadline) =>
+        FollowMovesAsync(() => TryReadRevisionsAsync(keyspaces, keysOf, lockLifetime, deadline), deadline);
 
     /// <summary>Plans the locks again whenever one of their ranges is closed or has moved.</summary>
     private async Task<T> FollowMovesAsync<T>(Func<Task<T>> attempt, MonotonicTime deadline)
@@ -112,9 +113,9 @@ public sealed class KeyLockOperations
 
     private async Task<IReadOnlyList<RevisionUnderSharedLocks>?> TryReadRevisionsAsync(
         IReadOnlyList<KeyspaceId> keyspaces,
-        IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline)
+        Func<KeyspaceId, IReadOnlyList<KeySpan>> keysOf, TimeSpan lockLifetime, MonotonicTime deadline)
     {
-        var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
+        var plans = keyspaces.Distinct().Order().Select(each => Plan(each, keysOf(each))).ToList();
         if (plans.Count == 0) return [];
         lockLifetime = _calls.RoundTrips.Stretch(lockLifetime, plans.Sum(plan => plan.Parts.Count));
         var done = NewCompletion<bool>();

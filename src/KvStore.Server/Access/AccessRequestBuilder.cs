@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
@@ -49,6 +50,13 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges)
             case ReserveKeysRequest r: In(r.Keyspace, route: null).Reserve(r.Intervals); break;
             case TakeTurnRequest r: In(r.Keyspace, route: null).TakeTurn(r); break;
             case CompactRequest r: In(r.Keyspace, route: null).Compact(); break;
+            case CreateIndexRequest r: Index("create-index", KeyPermissions.ReadWrite, r.Definition?.Index); break;
+            case DropIndexRequest r: Index("drop-index", KeyPermissions.ReadWrite, r.Index); break;
+            case VerifyIndexRequest { Repair: true } r: Index("repair-index", KeyPermissions.ReadWrite, r.Index); break;
+            case VerifyIndexRequest r: Index("verify-index", KeyPermissions.Read, r.Index); break;
+            case DescribeIndexRequest r: Index("describe-index", KeyPermissions.Read, r.Index); break;
+            case QueryIndexRequest r: Index("query", KeyPermissions.Read, r.Index); break;
+            case CountIndexRequest r: Index("query", KeyPermissions.Read, r.Index); break;
             case DescribeHistoryRequest r: access.Keyspace = RangeResolver.OrDefault(r.Keyspace); break;
             case LeaseGrantRequest { InKeyspace: true } r:
                 access.Keyspace = RangeResolver.OrDefault(r.Keyspace);
@@ -84,6 +92,9 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges)
             if (fence is not null) KeyAccessBuilder.Lock(access, KeyPermissions.Write, fence.Lock);
             return In(keyspace, route);
         }
+
+        void Index(string operation, KeyPermissions rights, IndexName? index) =>
+            In(index?.Keyspace ?? "", route: null).Prefix(operation, rights, index?.Prefix ?? ByteString.Empty);
 
         void Session(WriteId? id)
         {

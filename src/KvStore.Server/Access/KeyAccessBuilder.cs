@@ -4,6 +4,7 @@ using KvStore.Server.Keys;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Users;
+using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
 namespace KvStore.Server.Access;
 
@@ -62,7 +63,12 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         // revision.
         access.Keyspace = keyspace;
         foreach (var compare in transaction.Compares)
-            Add("compare", KeyPermissions.Read, compare.Key, compare.HasEnd ? compare.End : null);
+        {
+            // A condition on an index depends on all records of the prefix that its key names.
+            if (compare.HasIndexUnchanged)
+                Prefix("compare", KeyPermissions.Read, compare.Key.Span is [0] ? ByteString.Empty : compare.Key);
+            else Add("compare", KeyPermissions.Read, compare.Key, compare.HasEnd ? compare.End : null);
+        }
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
             if (operation.Get is { } get) Add("get", KeyPermissions.Read, get.Key, get.HasEnd ? get.End : null);
@@ -116,6 +122,10 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     public static void Lock(AccessRequest access, KeyPermissions rights, string name) =>
         access.Keys.Add(new KeyAccess(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
 
+    /// <summary>Adds access to all keys that begin with a prefix, such as the records of an index.</summary>
+    public void Prefix(string operation, KeyPermissions rights, ByteString prefix) =>
+        Add(operation, rights, prefix.Memory, KeyBounds.Prefix(prefix.Span).End);
+
     public static void Session(AccessRequest access, SessionId session) =>
         access.SessionUser = session.IsNone ? null : session.User;
 
@@ -126,10 +136,7 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     private void Update(TransactionPut put)
     {
         Add("update", KeyPermissions.ReadWrite, put.Key.Memory);
-        if (put.Update.NumberedPut is not { Prefix: var prefix }) return;
-        var end = prefix.Span.TrimEnd(byte.MaxValue).ToArray();
-        if (end.Length > 0) end[^1]++;
-        Add("numbered put", KeyPermissions.ReadWrite, prefix.Memory, new ReadOnlyMemory<byte>(end));
+        if (put.Update.NumberedPut is { } numbered) Prefix("numbered put", KeyPermissions.ReadWrite, numbered.Prefix);
     }
 
     private void Add(string operation, KeyPermissions rights, ByteString key, ByteString? end) =>

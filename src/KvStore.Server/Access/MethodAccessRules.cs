@@ -22,6 +22,9 @@ internal static class MethodAccessRules
             ("Lock", "Acquire") or ("Election", "Campaign") => new(Scope.Keys) { Waits = true },
             ("Lock", "Release" or "Withdraw" or "Describe" or "List") => new(Scope.Keys),
             ("Election", "Proclaim" or "Resign" or "Leader" or "Observe") => new(Scope.Keys),
+            ("Indexes", "Create" or "Describe" or "Query" or "Count" or "Verify" or "Drop") => new(Scope.Keys),
+            // The service itself omits the indexes that the caller may not read.
+            ("Indexes", "List") => new(Scope.User),
             ("Cluster", "GetMap" or "Probe") => new(Scope.User, MetaGroupLossPolicy.UseLastKnownUsers),
             ("Cluster", "Status") or ("Monitoring", "Metrics") =>
                 new(Scope.Metrics, MetaGroupLossPolicy.UseLastKnownUsers),

@@ -234,6 +234,11 @@ public sealed record KvStoreServerOptions
     [Setting("The maximum amount of data per second that scrubbing reads.")]
     public int ScrubRateMebibytesMax { get; init; } = 32;
 
+    /// <summary>The combined rate limit of index builds, in records per second.</summary>
+    [Setting("The maximum number of records per second that index builds read. The value of the meta group's leader "
+        + "applies.")]
+    public int IndexBuildRecordsPerSecond { get; init; } = 20_000;
+
     /// <summary>The interval between a leader's heartbeats, in milliseconds.</summary>
     [Setting("The interval between a leader's heartbeats.", Max = 60_000)]
     public int HeartbeatMilliseconds { get; init; } = 100;

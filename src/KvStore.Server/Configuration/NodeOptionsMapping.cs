@@ -27,6 +27,7 @@ internal static class NodeOptionsMapping
         SurveysWhileOff = true,
         ReplaceSilentAfter = TimeSpan.FromSeconds(settings.SilentNodeSecondsMax),
         CopyBytesPerSecondMax = (long)settings.CopyRateMebibytesMax << 20,
+        IndexBuildRecordsPerSecond = settings.IndexBuildRecordsPerSecond,
         Scrub = new(TimeSpan.FromSeconds(settings.ScrubIntervalSeconds),
             (long)settings.ScrubRateMebibytesMax << 20),
         CompressesLogFiles = settings.CompressLogFiles,

@@ -19,7 +19,7 @@ internal static class Reflection
         ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
         BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
         RangesReflection.Descriptor, KeyspacesReflection.Descriptor, HealthReflection.Descriptor,
-        MigrationReflection.Descriptor, DiagnosticsReflection.Descriptor,
+        MigrationReflection.Descriptor, DiagnosticsReflection.Descriptor, IndexReflection.Descriptor,
         global::Grpc.Reflection.V1.ReflectionReflection.Descriptor,
         global::Grpc.Reflection.V1Alpha.ReflectionReflection.Descriptor,
     ];

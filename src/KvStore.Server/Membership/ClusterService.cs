@@ -69,6 +69,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             Keyspaces = { map.Keyspaces.Select(KeyspaceMessages.ToProto) },
             DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };
+        foreach (var keyspace in answer.Keyspaces)
+            keyspace.Indexes.Add(Indexes.IndexMessages.DefinitionsOf(keyspace, map));
         foreach (var n in map.Nodes)
             answer.Nodes.Add(
                 new V1.NodeDescriptor

@@ -1,4 +1,6 @@
 using KvStore.Node;
+using KvStore.Node.Indexes;
+using KvStore.Raft;
 
 namespace KvStore.Server.Memory;
 
@@ -8,7 +10,7 @@ namespace KvStore.Server.Memory;
 /// </summary>
 internal static class BudgetedReads
 {
-    /// <summary>The size of a scan's page while the budget has no room for the requested size.</summary>
+    /// <summary>The size of a page while the budget has no room for the requested size.</summary>
     private const int SmallPageBytes = 64 << 10;
 
     public static async ValueTask<GetAnswer> GetAsync(KvNode node, GetQuery query, Reservation memory,
@@ -42,6 +44,22 @@ internal static class BudgetedReads
         finally
         {
             memory.Keep(Math.Min(memory.Bytes, Math.Max(heldBefore, bytes)));
+        }
+    }
+
+    public static async ValueTask<IndexPage> QueryAsync(KvNode node, IndexQuery query, Reservation memory,
+        MonotonicTime deadline, CancellationToken cancellationToken)
+    {
+        // Like a get, a lookup of one record reserves nothing in advance.
+        if (query.Index.FindIn(node.Map) is { } index && !query.Filter.IsLookupIn(index.Definition)
+            && !memory.TryHold(query.BytesMax))
+            query = query with { BytesMax = SmallPageBytes };
+        while (true)
+        {
+            var page = await node.IndexQueries.QueryAsync(query, deadline).ConfigureAwait(false);
+            var bytes = page.Records.Sum(static record => (long)record.Key.Length + record.Value.Length);
+            if (memory.TryHold(bytes)) return page;
+            await memory.HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
         }
     }
 }

@@ -89,6 +89,7 @@ internal sealed class NodeMetrics : IDisposable
         TransactionMetrics.Describe(_meter, node);
         HandOffMetrics.Describe(_meter, node);
         KeyspaceMetrics.Describe(_meter, node);
+        IndexMetrics.Describe(_meter, node);
         BalancingMetrics.Describe(_meter, node);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber, node);
         Counters("kvstore_operation_errors_total",

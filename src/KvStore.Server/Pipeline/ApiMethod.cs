@@ -15,7 +15,8 @@ internal sealed record ApiMethod(ApiKind Api, string ServiceName, string Name, M
 
     /// <summary>Whether it reads or writes keys, unlike the methods for leases, locks and administration.</summary>
     public bool AccessesKeys { get; init; } = ServiceName
-        is "kvstore.v1.Kv" or "kvstore.v1.Watch" or "kvstore.v1.Backup" or "etcdserverpb.KV" or "etcdserverpb.Watch";
+        is "kvstore.v1.Kv" or "kvstore.v1.Watch" or "kvstore.v1.Backup" or "etcdserverpb.KV" or "etcdserverpb.Watch"
+        || (ServiceName is "kvstore.v1.Indexes" && Name is "Query" or "Count" or "Verify");
 
     /// <summary>Whether a route of the HTTP API serves callers that are not authenticated.</summary>
     public bool IsPublic { get; init; }

@@ -52,7 +52,7 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
         $"the cluster did not respond within {limit.TotalSeconds:0} s; try again, or use another node")
     {
         OutcomeUnknown = method.Name is not ("Get" or "Scan" or "DescribeHistory" or "Describe" or "List" or "Leader"
-            or "TimeToLive"),
+            or "TimeToLive" or "Query" or "Count"),
     };
 
     private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, TimeSpan limit,

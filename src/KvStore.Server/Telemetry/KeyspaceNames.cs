@@ -21,6 +21,8 @@ internal sealed class KeyspaceNames(KvNode node)
         TransactionRequest transaction => Of(transaction.Keyspace, transaction.Route),
         ScanRequest scan => Of(scan.Keyspace, scan.Route),
         ReserveKeysRequest reserve => Of(reserve.Keyspace, route: null),
+        QueryIndexRequest query => Of(query.Index?.Keyspace ?? "", route: null),
+        CountIndexRequest count => Of(count.Index?.Keyspace ?? "", route: null),
         OpenSessionRequest open => Of(open.Keyspace, open.Route),
         _ => "",
     };

@@ -1,0 +1,21 @@
+using KvStore.Client;
+using KvStore.Client.Indexes;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>The definition of an index in a backup. The type is persisted, so fields may only be added.</summary>
+/// <param name="Prefix">The prefix of the records, in lowercase hexadecimal.</param>
+/// <param name="Name">The name of the index.</param>
+/// <param name="Fields">The indexed fields.</param>
+/// <param name="Unique">Whether no two records may have the same values.</param>
+internal sealed record StoredIndex(string Prefix, string Name, List<StoredIndexField> Fields, bool Unique)
+{
+    public static StoredIndex Of(KvIndexDefinition index) => new(Convert.ToHexStringLower(index.Prefix.Span),
+        index.Name, [.. index.Fields.Select(StoredIndexField.Of)], index.IsUnique);
+
+    /// <summary>Returns the definition for records that are restored under the given prefix.</summary>
+    public KvIndexDefinition ToDefinition(KvBytes prefix) =>
+        new(prefix, Name, [.. Fields.Select(field => field.ToField())]) { IsUnique = Unique };
+
+    public bool IsWellFormed() => Fields.TrueForAll(field => field is not null && field.IsWellFormed());
+}

@@ -1,0 +1,22 @@
+using KvStore.Client.Indexes;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>A field of an index in a backup. The type is persisted, so fields may only be added.</summary>
+/// <param name="Pointer">The field's JSON Pointer.</param>
+/// <param name="Type">One of the names in <see cref="Types"/>.</param>
+/// <param name="Lowercase">Whether text is converted to lower case.</param>
+/// <param name="Each">Whether the field is an array whose elements are indexed.</param>
+internal sealed record StoredIndexField(string Pointer, string Type, bool Lowercase, bool Each)
+{
+    /// <summary>The stored names of the types, in the order of <see cref="KvIndexFieldType"/>.</summary>
+    private static readonly string[] Types = ["text", "integer", "number", "boolean", "time", "uuid"];
+
+    public static StoredIndexField Of(KvIndexField field) =>
+        new(field.Pointer, Types[(int)field.Type], field.IsLowercase, field.IsArray);
+
+    public KvIndexField ToField() =>
+        new(Pointer, (KvIndexFieldType)Array.IndexOf(Types, Type)) { IsLowercase = Lowercase, IsArray = Each };
+
+    public bool IsWellFormed() => Types.Contains(Type);
+}

@@ -1,0 +1,42 @@
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
+using KvStore.Client;
+
+namespace KvStore.Backup.Restores;
+
+/// <summary>
+/// Declares the saved indexes in the target cluster, which then builds them from the restored records. An index that
+/// already exists there needs nothing, because the writes of a restore maintain it like any others.
+/// </summary>
+internal static class IndexRestorer
+{
+    /// <summary>
+    /// Declares each index whose whole prefix is restored, under the prefix that its records now have. It does not wait
+    /// for the builds, and may be repeated.
+    /// </summary>
+    public static async Task DeclareAsync(IKvClient client, IEnumerable<StoredKeyspace> keyspaces, RestoreTarget target,
+        Notices notices, CancellationToken cancellationToken)
+    {
+        foreach (var keyspace in keyspaces.Where(keyspace => target.Includes(keyspace.Name)))
+        {
+            foreach (var index in keyspace.Indexes ?? [])
+            {
+                if (target.Map(Convert.FromHexString(index.Prefix)) is not { } prefix) continue;
+                var into = target.Into ?? keyspace.Name;
+                var name = $"the index '{index.Name}' on '{prefix}' in keyspace '{into}'";
+                try
+                {
+                    var status = await client.Keyspace(into).Indexes
+                        .BeginCreateAsync(index.ToDefinition(prefix), cancellationToken).ConfigureAwait(false);
+                    if (status.State != Client.Indexes.KvIndexState.Ready)
+                        notices.Inform($"{name} is being built; kvctl index list shows the progress");
+                }
+                catch (KvException e) when (e is KvPreconditionFailedException or KvInvalidArgumentException)
+                {
+                    // The records matter more. The name may have another definition, or a limit may be reached.
+                    notices.Warn($"{name} is not restored: {e.Message}");
+                }
+            }
+        }
+    }
+}

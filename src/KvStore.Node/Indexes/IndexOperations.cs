@@ -1,0 +1,108 @@
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Indexes;
+
+/// <summary>
+/// Creates, describes and drops indexes. Any node can do so. Once the meta group has recorded a change, the leaders
+/// complete it even if the caller is gone. Each call throws <see cref="NodeException"/>.
+/// </summary>
+internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperations keyspaces, HandOffWaits waits,
+    Func<DateTimeOffset> wallClock)
+{
+    /// <summary>Declares an index unless it exists, or builds it again if its build has failed.</summary>
+    public async Task<IndexDescriptor> CreateAsync(IndexDefinition definition, MonotonicTime deadline)
+    {
+        if (IndexRules.Problem(definition) is { } problem)
+            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, problem.Message));
+        var name = IndexName.Of(definition);
+        var existing = name.FindIn(await RequireMapAsync(deadline));
+        if (existing is { State: IndexState.Building or IndexState.Ready } && existing.Definition.Equals(definition))
+            return existing;
+        var create = new CreateIndex
+        {
+            Definition = definition, Replaces = existing is { State: IndexState.Failed } ? existing.Id.Value : 0,
+        };
+        try
+        {
+            await keyspaces.ChangeAsync(new() { CreateIndex = create }, deadline);
+        }
+        catch (NodeException e) when (e.Error.Reason is NodeErrorReason.AlreadyExists or NodeErrorReason.IndexNotReady)
+        {
+            throw new NodeException(e.Error with { Index = name.Name });
+        }
+        return Require(name, replicas.View.Map);
+    }
+
+    /// <summary>Returns the index, as of some time after the call began.</summary>
+    /// <param name="name">The name of the index.</param>
+    /// <param name="deadline">The time by which the meta group must have answered.</param>
+    /// <param name="until">The time up to which the call waits for the end of a build.</param>
+    public async Task<IndexDescriptor> DescribeAsync(IndexName name, MonotonicTime deadline,
+        MonotonicTime until = default)
+    {
+        Require(name, await RequireMapAsync(deadline));
+        await waits.WaitAsync(() => name.FindIn(replicas.View.Map)?.State != IndexState.Building, until);
+        return Require(name, replicas.View.Map);
+    }
+
+    /// <summary>Begins a drop unless it has begun already. Returns false if the index does not exist.</summary>
+    /// <param name="name">The name of the index.</param>
+    /// <param name="deadline">The time by which the meta group must have answered.</param>
+    /// <param name="until">The time up to which the call waits for the end of the drop.</param>
+    public async Task<bool> DropAsync(IndexName name, MonotonicTime deadline, MonotonicTime until = default)
+    {
+        if (name.FindIn(await RequireMapAsync(deadline)) is not { } index) return false;
+        var drop = new KeyspaceDrop { KeyspaceId = index.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
+        await keyspaces.DropAsync(drop, until, deadline);
+        return true;
+    }
+
+    /// <summary>Returns a ready index. The meta group is asked only if this node's map does not show one.</summary>
+    public async ValueTask<IndexDescriptor> RequireReadyAsync(IndexName name, MonotonicTime deadline)
+    {
+        if (name.FindIn(replicas.View.Map) is { State: IndexState.Ready } known) return known;
+        var index = Require(name, await RequireMapAsync(deadline));
+        var problem = index.State switch
+        {
+            IndexState.Ready => null,
+            IndexState.Building => "is being built; kvctl index list shows the progress",
+            IndexState.Dropping => "is being dropped",
+            _ => $"could not be built: {index.Progress.Failure.Message}. Then create the index again",
+        };
+        return problem is null ? index : throw new NodeException(
+            new NodeError(NodeErrorCode.FailedPrecondition, $"the index {name} {problem}")
+            {
+                Reason = NodeErrorReason.IndexNotReady, Index = name.Name,
+            });
+    }
+
+    /// <summary>Returns the indexes of a map, without those that a rebuild has replaced.</summary>
+    public static IEnumerable<IndexDescriptor> Current(ClusterMap? map) =>
+        (map?.Indexes ?? []).Where(index => IndexName.Of(index.Definition).FindIn(map) == index);
+
+    /// <summary>Returns a map with every index that was created before the call.</summary>
+    public async Task<ClusterMap> ReadMapAsync(MonotonicTime deadline)
+    {
+        // At cluster versions without keyspaces, the leader may run a release that cannot report its map's revision.
+        if (replicas.View.Map is { } map && !map.Supports(ClusterFeature.Keyspaces)) return map;
+        return await keyspaces.ReadMapAsync(deadline);
+    }
+
+    private async Task<ClusterMap> RequireMapAsync(MonotonicTime deadline) =>
+        (await ReadMapAsync(deadline)).Require(ClusterFeature.Indexes);
+
+    private static IndexDescriptor Require(IndexName name, ClusterMap? map) => name.FindIn(map)
+        ?? throw new NodeException(
+            new NodeError(NodeErrorCode.NotFound, $"there is no index {name}; kvctl index list shows the indexes")
+            {
+                Reason = NodeErrorReason.IndexNotFound,
+                Index = name.Name.Length <= IndexLimits.NameLengthMax ? name.Name : null,
+            });
+}

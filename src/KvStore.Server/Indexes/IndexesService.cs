@@ -1,0 +1,156 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Indexes;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Memory;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Users;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+using IndexName = KvStore.Node.Indexes.IndexName;
+using ScanOrder = KvStore.Storage.Engine.ScanOrder;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Indexes;
+
+/// <summary>
+/// Implements kvstore.v1.Indexes. No call is forwarded, because the node itself asks the leaders that a call needs.
+/// </summary>
+internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource time) : V1.Indexes.IndexesBase
+{
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+
+    public override Task<IndexStatus> Create(CreateIndexRequest request, ServerCallContext context) =>
+        AnswerAsync(request.Definition?.Index, context, async (name, deadline) =>
+        {
+            var definition = IndexMessages.FromProto(request.Definition!, name.Keyspace);
+            await node.Indexes.CreateAsync(definition, deadline).ConfigureAwait(false);
+            return await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).ConfigureAwait(false);
+        });
+
+    public override Task<IndexStatus> Describe(DescribeIndexRequest request, ServerCallContext context) => AnswerAsync(
+        request.Index, context, (name, deadline) => DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)));
+
+    public override Task<DropIndexResponse> Drop(DropIndexRequest request, ServerCallContext context) =>
+        AnswerAsync(request.Index, context, async (name, deadline) => new DropIndexResponse
+        {
+            Existed =
+                await node.Indexes.DropAsync(name, deadline, WaitUntil(request.WaitMs, context)).ConfigureAwait(false),
+            Done = name.FindIn(node.Map) is null,
+        });
+
+    public override async Task<ListIndexesResponse> List(ListIndexesRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var map = await node.Indexes.ReadMapAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            KeyspaceId? keyspace = request.AllKeyspaces ? null : RequireKeyspace(map, request.Keyspace);
+            var listed = IndexOperations.Current(map)
+                .Where(index => keyspace is null || index.Definition.KeyspaceId == keyspace.Value.Value)
+                .Where(index => index.Definition.Prefix.Span.StartsWith(request.Prefix.Span))
+                .Select(index => IndexMessages.StatusOf(index, map)).Where(index => MayRead(index, context))
+                .OrderBy(index => index.Definition.Index.Keyspace, StringComparer.Ordinal)
+                .ThenBy(index => index.Definition.Index.Prefix.ToByteArray(), ByteOrder.Instance)
+                .ThenBy(index => index.Definition.Index.Name, StringComparer.Ordinal);
+            return new ListIndexesResponse { Indexes = { listed } };
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    public override Task<QueryIndexResponse> Query(QueryIndexRequest request, ServerCallContext context) =>
+        AnswerAsync(request.Index, context, async (name, deadline) =>
+        {
+            var cursors = IndexCursors.Of(name, request);
+            var query = IndexMessages.QueryOf(name, request.Filter, request.Transaction) with
+            {
+                Order = request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
+                Limit = request.Limit == 0
+                    ? IndexQuery.LimitByDefault : (int)Math.Min(request.Limit, IndexQuery.LimitMax),
+                Position = cursors.PositionOf(request.Cursor),
+            };
+            var page = await BudgetedReads.QueryAsync(node, query, CallMemory.Of(context).Response, deadline,
+                context.CancellationToken).ConfigureAwait(false);
+            return new QueryIndexResponse
+            {
+                Records = { page.Records.Select(IndexMessages.ToProto) }, Cursor = cursors.CursorAt(page.Next),
+                Conditions = request.Transaction is null ? null : IndexMessages.ConditionsOf(page),
+            };
+        });
+
+    public override Task<CountIndexResponse> Count(CountIndexRequest request, ServerCallContext context) =>
+        AnswerAsync(request.Index, context, async (name, deadline) =>
+        {
+            var query = IndexMessages.QueryOf(name, request.Filter, request.Transaction);
+            await ReservePageAsync(context).ConfigureAwait(false);
+            var page = await node.IndexQueries.CountAsync(query, deadline).ConfigureAwait(false);
+            return new CountIndexResponse
+            {
+                Count = (ulong)page.Count,
+                Conditions = request.Transaction is null ? null : IndexMessages.ConditionsOf(page),
+            };
+        });
+
+    public override Task<VerifyIndexResponse> Verify(VerifyIndexRequest request, ServerCallContext context) =>
+        AnswerAsync(request.Index, context, async (name, deadline) =>
+        {
+            var cursors = IndexCursors.Of(name, request);
+            var mode = request.Repair ? VerifyMode.Repair : VerifyMode.Report;
+            await ReservePageAsync(context).ConfigureAwait(false);
+            var page = await node.IndexVerifier.VerifyAsync(name, mode, cursors.PositionOf(request.Cursor), deadline)
+                .ConfigureAwait(false);
+            return new VerifyIndexResponse
+            {
+                RecordsChecked = (ulong)page.Records, EntriesChecked = (ulong)page.Entries,
+                Problems = { page.Problems.Select(IndexMessages.ToProto) }, Cursor = cursors.CursorAt(page.Next),
+            };
+        });
+
+    /// <summary>Waits for the memory of a call that reads pages without returning them.</summary>
+    private static Task ReservePageAsync(ServerCallContext context) =>
+        CallMemory.Of(context).Response.HoldAsync(IndexQuery.PageBytesMax, context.CancellationToken);
+
+    private async Task<IndexStatus> DescribeAsync(IndexName name, MonotonicTime deadline, MonotonicTime until) =>
+        IndexMessages.StatusOf(
+            await node.Indexes.DescribeAsync(name, deadline, until).ConfigureAwait(false), node.Map!);
+
+    private async Task<T> AnswerAsync<T>(V1.IndexName? index, ServerCallContext context,
+        Func<IndexName, MonotonicTime, Task<T>> answer)
+    {
+        try
+        {
+            if (index is null)
+                throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "index: the field is required"));
+            var deadline = CallTimeLimit.Deadline(context, time);
+            var keyspace = node.Map?.FindKeyspace(RangeResolver.OrDefault(index.Keyspace))?.Id
+                ?? RequireKeyspace(await node.Indexes.ReadMapAsync(deadline).ConfigureAwait(false), index.Keyspace);
+            return await answer(new IndexName(keyspace, index.Prefix, index.Name), deadline).ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private static KeyspaceId RequireKeyspace(ClusterMap map, string name) =>
+        map.FindKeyspace(RangeResolver.OrDefault(name))?.Id
+        ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
+
+    private bool MayRead(IndexStatus status, ServerCallContext context)
+    {
+        if (!gate.IsGuarding) return true;
+        var (access, index) = (new AccessRequest(context.Method, Scope.Keys), status.Definition.Index);
+        new KeyAccessBuilder(access, index.Keyspace).Prefix("describe-index", KeyPermissions.Read, index.Prefix);
+        return gate.Check(Caller.Of(context), access) is null;
+    }
+
+    private MonotonicTime WaitUntil(uint milliseconds, ServerCallContext context) =>
+        time.Now + new[] { TimeSpan.FromMilliseconds(milliseconds), WaitMax, CallTimeLimit.Left(context) / 2 }.Min();
+}
