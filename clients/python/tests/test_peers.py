@@ -4,7 +4,7 @@ import asyncio
 import socket
 import ssl
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from itertools import repeat
 from pathlib import Path
 from typing import Any
@@ -17,7 +17,11 @@ COUNT = b'HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{"count":7}'
 
 
 def count(
-    responses: Iterable[bytes], url: str = "http://127.0.0.1", server_tls: ssl.SSLContext | None = None, **options: Any
+    responses: Iterable[bytes],
+    url: str = "http://127.0.0.1",
+    server_tls: ssl.SSLContext | None = None,
+    call: Callable[[aio.Client], Awaitable[int]] = aio.Client.count,
+    **options: Any,
 ) -> list[bytes]:
     """Counts keys through a server that sends one response per connection, and returns the requests."""
     requests, remaining = list[bytes](), iter(responses)
@@ -32,7 +36,7 @@ def count(
             await asyncio.start_server(answer, "127.0.0.1", 0, ssl=server_tls) as server,
             aio.Client(f"{url}:{server.sockets[0].getsockname()[1]}", attempt_timeout=30, **options) as kv,
         ):
-            assert await kv.count() == 7
+            assert await call(kv) == 7
 
     asyncio.run(main())
     return requests
@@ -53,6 +57,14 @@ def test_a_response_is_kept_apart_from_its_neighbours(response: bytes) -> None:
 def test_the_problem_document_of_a_proxy_is_retried() -> None:
     problem = b'HTTP/1.1 503 Down\r\nContent-Type: application/problem+json\r\nConnection: close\r\n\r\n{"status":503}'
     assert len(count([problem, COUNT])) == 2
+
+
+def test_the_refusal_of_a_standby_leaves_the_outcome_of_an_earlier_attempt_unknown() -> None:
+    problem = b'{"status":409,"code":"FAILED_PRECONDITION","reason":"STANDBY","detail":"","outcomeUnknown":false}'
+    head = b"HTTP/1.1 409 -\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(problem)
+    with pytest.raises(KvError) as raised:
+        count([b"", head + problem], call=lambda kv: kv.delete("key"))
+    assert (raised.value.reason, raised.value.outcome_unknown) == ("STANDBY", True)
 
 
 def test_the_user_in_a_url_is_sent_to_the_proxy() -> None:

@@ -157,8 +157,9 @@ export class Transport {
           this.endpoints.failOver(endpoint);
         }
         mayHaveApplied ||= error.outcomeUnknown;
-        // These statuses report the write's result, which is the same for all attempts.
-        if (![404, 409, 412].includes(error.status ?? 0)) error.outcomeUnknown = mayHaveApplied;
+        // These statuses report the write's result, which is the same for all attempts. A standby lacks it.
+        if (![404, 409, 412].includes(error.status ?? 0) || error.reason === "STANDBY")
+          error.outcomeUnknown = mayHaveApplied;
         if (error.status === 401 && token) signIn?.discard(token);
         if (error.status === 401 && token && !hasNewToken) {
           hasNewToken = true;

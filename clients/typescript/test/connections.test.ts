@@ -72,6 +72,18 @@ test("a write with an unknown outcome is not repeated on the successor", async (
   expect(await kv.count()).toBe(1);
 });
 
+test("the refusal of a standby leaves the outcome of an earlier attempt unknown", async () => {
+  const [lost, standby] = await Promise.all([1, 2].map(FakeNode.start));
+  lost.isDown = standby.isStandby = true;
+  const kv = new Client([lost.address, standby.address], options);
+  await expect(kv.delete("key")).rejects.toMatchObject({ reason: "STANDBY", outcomeUnknown: true });
+});
+
+test.for([{ eq: undefined }, { ge: NaN }, { lt: new Date("soon") }])("%o does not widen a query", async filter => {
+  const node = await FakeNode.start(1);
+  await expect(new Client(node.address, options).index("users/", "age").count(filter)).rejects.toThrow(TypeError);
+});
+
 test("a token provider is asked again when its token is refused or half expired", async () => {
   const jwt = (seconds: number) => `e30.${btoa(JSON.stringify({ exp: Date.now() / 1000 + seconds }))}.`;
   const tokens = ["expired", "expired", jwt(1000), jwt(2000)];

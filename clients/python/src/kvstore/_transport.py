@@ -140,8 +140,8 @@ class Transport:
             except KvError as error:
                 may_have_applied |= error.outcome_unknown
                 has_answer |= error.status is not None
-                # These statuses report the write's result, which is the same for all attempts.
-                if error.status not in (404, 409, 412):
+                # These statuses report the write's result, which is the same for all attempts. A standby lacks it.
+                if error.status not in (404, 409, 412) or error.reason == "STANDBY":
                     error.outcome_unknown = may_have_applied
                 if error.status == 401 and self._token == token:
                     self._token = None
