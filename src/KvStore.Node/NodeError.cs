@@ -65,6 +65,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
             {
                 Reason = (NodeErrorReason?)refusal.Update?.Failure ?? ReasonOf(refusal.Cause),
                 CurrentValue = refusal.Update?.CurrentValue,
+                NeedsSmallerRequest = refusal.Cause == RefusalCode.TooManyIndexChanges,
                 Index = ReasonOf(refusal.Cause) is NodeErrorReason.UniqueViolation or NodeErrorReason.NotIndexable
                     ? (string)refusal.Find(refusal.Cause)!.Arguments[0].Value : null,
                 IndexValues = refusal.Find(RefusalCode.UniqueViolation) is { Arguments: [_, { Value: byte[] entry }] }
@@ -84,6 +85,8 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         >= RefusalCode.RecordNotJson and <= RefusalCode.TooManyEntries => NodeErrorReason.NotIndexable,
         RefusalCode.IndexExists => NodeErrorReason.AlreadyExists,
         RefusalCode.IndexIsBeingDropped => NodeErrorReason.IndexNotReady,
+        // Every SDK deletes an interval in smaller pieces after this reason.
+        RefusalCode.TooManyIndexChanges => NodeErrorReason.MemoryFull,
         _ => NodeErrorReason.Other,
     };
 }

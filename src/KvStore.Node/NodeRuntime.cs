@@ -5,6 +5,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
+using KvStore.Node.Expiry;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
@@ -122,7 +123,10 @@ internal sealed class NodeRuntime
             new HandOffWriteRetrier(() => View, HandOffWaits, options.LeaderTimeout, time, batch =>
                 Writes!.Propose(batch));
         Transactions = new TransactionDispatcher(options, services, () => View, Calls, leases,
-            batch => Writes!.Propose(batch), moving, HandOffWaits, lockedReads, counts, logger);
+            batch => Writes!.Propose(batch), moving, HandOffWaits, lockedReads, counts, logger)
+        {
+            Answer = (batch, results) => Writes!.Answer(batch, results),
+        };
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, leases, Transactions, moving,
             failure, time, () => IsStopping);
         Keyspaces = new KeyspaceOperations(Registry, Calls, HandOffWaits, time);
@@ -132,7 +136,10 @@ internal sealed class NodeRuntime
         var indexBuilder = new IndexBuilder(Registry, Calls, Keyspaces, ConsistentReads,
             new BuildPace(options.IndexBuildRecordsPerSecond, HandOffWaits, time), time, () => IsStopping, failure,
             logger);
-        _queries = new QueryServer(Reads, RangeReports, Keyspaces, keyReads, options.LeaderTimeout);
+        _queries = new QueryServer(Reads, RangeReports, Keyspaces, keyReads, options.LeaderTimeout)
+        {
+            IndexSteps = new IndexStepServer(Reads, Writes, options.LeaderTimeout, time),
+        };
         var corrupt = new CorruptReplicaReplacer(directory, () => View, Calls, removal, logger);
         _background.AddTimer(corrupt.Look);
 
@@ -142,6 +149,7 @@ internal sealed class NodeRuntime
         var leaderServices = new LeaderServices(Calls, Balancer)
         {
             SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
+            CreateIndexedExpiry = replica => new IndexedExpiryTasks(replica, Reads, Writes, time),
             FoundersVersion = () => Membership.InitialMembersVersion, BuildIndexes = indexBuilder.StartBuilds,
         };
         var longApply = new SlowApplyPool(services.Workers, failure);
@@ -186,6 +194,7 @@ internal sealed class NodeRuntime
                 Time = time, Measures = services.Measures, MapApplied = MapApplied, Events = services.Events,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
                 LongApply = longApply, Budgets = Budgets, Admission = Admission, Park = Transactions.Park,
+                Coordinate = Writes.Answer,
                 TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake, HasRoomToCopy = Memory.HasRoomToCopy,
             });
     }

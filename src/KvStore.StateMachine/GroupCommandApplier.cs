@@ -111,6 +111,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value, new Revision(SessionBase));
             case GroupCommand.CommandOneofCase.SetKeyspaceQuota:
                 return Keyspaces.SetQuota(command.SetKeyspaceQuota);
+            case GroupCommand.CommandOneofCase.SetIndexes:
+                return Keyspaces.SetIndexes(command.SetIndexes);
             case GroupCommand.CommandOneofCase.DropRanges:
                 return Keyspaces.Drop(command.DropRanges);
             case GroupCommand.CommandOneofCase.Migrate:

@@ -8,6 +8,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Keyspaces;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
@@ -41,6 +42,7 @@ public sealed class GroupStateMachine
     private readonly FenceTable _fences;
     private readonly LockCommands _lockCommands;
     private readonly Reconciler _reconciler;
+    private readonly EntryWriter _entries;
     private readonly EntryPrefetcher _prefetcher;
     private readonly RangeCommandsApplier _rangeCommands;
     private readonly GroupCommandApplier _groupCommands;
@@ -77,18 +79,24 @@ public sealed class GroupStateMachine
         Parts.Restore(state);
         Commits = new CommitTable(_hash);
         Commits.Restore(state);
-        Expiries = new ExpirySchedule(_ranges, Parts);
+        Expiries = new ExpirySchedule(_ranges, Parts, Indexes);
         Parts.Unlocked += Expiries.ResumeUnlockedKeys;
         Parts.Unlocked += _leases.ResumeCollection;
         var records = new RecordWriter(_hash, attachments, Expiries, _entry);
         var fenceGuard = new FenceGuard(_ranges, _locks, _fences, _entry);
+        _entries = new EntryWriter(_ranges, Parts, records, _entry);
+        Indexes.Restore(state);
+        Indexes.Changed += Expiries.ResumeIndexedKeys;
+        Indexes.Changed += _leases.ResumeCollection;
+        ExpiredRecords = new ExpiredRecords(_ranges, _leases, Expiries, Parts, _entry);
         var shares = new ParticipantExecutor(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
-            new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
+            new GroupTransactionExecutor(_ranges, Parts, shares, _entries), _entries, _entry);
         _prefetcher = new EntryPrefetcher(_ranges);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,
-                new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entry), _hash, _entry);
+                new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entries, _entry), _hash,
+                _entry);
         var leaseCommands = new LeaseCommands(group, _ranges, _leases, records, Parts, _entry);
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
@@ -109,11 +117,11 @@ public sealed class GroupStateMachine
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
                 Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, release,
-                    _handOffs, _hash),
+                    _handOffs, Indexes, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash, _entry),
                 ParticipantCommands = new ParticipantCommands(_ranges, Parts, shares, _rangeCommands, expiry,
-                    leaseCommands, _entry),
+                    leaseCommands, _entries, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),
             };
@@ -145,6 +153,10 @@ public sealed class GroupStateMachine
     /// <summary>The fence table. Only the apply worker uses it, except for <see cref="FenceTable.Known"/>.</summary>
     internal FenceTable Fences => _fences;
     internal KeyspaceTable Keyspaces => _entry.Keyspaces;
+
+    internal IndexTable Indexes => _entry.Indexes;
+
+    internal ExpiredRecords ExpiredRecords { get; }
     /// <summary>
     /// The range split, move or merge that the group takes part in. Immutable; safe to read from any thread.
     /// </summary>
@@ -229,6 +241,7 @@ public sealed class GroupStateMachine
         Parts.Capture(state);
         Commits.Capture(state);
         Keyspaces.Capture(state);
+        state.Indexes.AddRange(Indexes.All);
         state.Reconciliation = _reconciler.Capture();
         state.HandOffs = _handOffs.Capture();
         state.RetiredRanges.AddRange(_ranges.Retired.Select(id => id.Value));
@@ -254,6 +267,7 @@ public sealed class GroupStateMachine
             _prefetcher.Fetch(payload);
             foreach (var commands in payload.RangeCommands) _rangeCommands.Apply(commands, _groupTime, results);
             _rangeCommands.Publish();
+            _entries.Publish();
         }
         if (payload.GroupCommandsCount > 0) ApplyGroupCommands(payload, entry.Index, results);
         _sessions.Evict();

@@ -74,6 +74,7 @@ internal enum StateChangeKind : byte
     RevisionRaised = 131,
     LeaseKeyspace = 132,
     LeasesExtended = 133,
+    IndexesSet = 220,
 }
 
 /// <summary>

@@ -39,6 +39,10 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 
+    /// <summary>Like <see cref="Park"/>, for a batch in which a command needs a coordinator.</summary>
+    public Action<WriteBatch, CommandResult[]> Coordinate { get; init; } =
+        static (batch, results) => batch.Applied(results);
+
     /// <inheritdoc cref="Routing.HandOffWriteRetrier.TryRepeat"/>
     public Func<WriteBatch, bool> TryRepeat { get; init; } = static _ => false;
 

@@ -2,6 +2,7 @@ using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.StateMachine;
 
 namespace KvStore.Node.Apply;
 
@@ -35,8 +36,9 @@ internal readonly struct ApplyJob
     public sealed record Committed(IReadOnlyList<Entry> Entries, IReadOnlyList<AppendedProposals> Waiting,
         Configuration? ConfigurationAtEnd);
 
-    public static ApplyJob Apply(ReplicaApplier applier, Committed committed) =>
-        new(ApplyJobKind.Apply, applier, committed, LoadOf(committed));
+    /// <summary>Applies entries. The state machine, if it is known, shows which keys are costly to write.</summary>
+    public static ApplyJob Apply(ReplicaApplier applier, Committed committed, GroupStateMachine? machine = null) =>
+        new(ApplyJobKind.Apply, applier, committed, LoadOf(committed, machine));
     public Committed Entries => (Committed)_subject!;
 
     /// <summary>
@@ -91,7 +93,7 @@ internal readonly struct ApplyJob
     public static ApplyJob Stop(ReplicaApplier applier, string reason) => new(ApplyJobKind.Stop, applier, reason);
     public string Reason => (string)_subject!;
 
-    private static int LoadOf(Committed committed)
+    private static int LoadOf(Committed committed, GroupStateMachine? machine)
     {
         var (load, next) = (0, 0);
         foreach (var entry in committed.Entries)
@@ -100,7 +102,9 @@ internal readonly struct ApplyJob
             if (load > FastEntryClassifier.BytesMax) return FastEntryClassifier.BytesMax + 1;
             var waiting = next < committed.Waiting.Count && committed.Waiting[next].Index == entry.Index
                 ? committed.Waiting[next++] : null;
-            if (!(waiting?.AreBrief ?? FastEntryClassifier.Is(entry))) return FastEntryClassifier.BytesMax + 1;
+            if (!(waiting?.AreBrief ?? FastEntryClassifier.Is(entry))
+                || (machine is { Indexes.IsEmpty: false } && FastEntryClassifier.WritesIndexedRecords(entry, machine)))
+                return FastEntryClassifier.BytesMax + 1;
         }
         return load;
     }

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Node.Apply;
@@ -28,5 +29,18 @@ internal static class FastEntryClassifier
                     return false;
         }
         return true;
+    }
+
+    /// <summary>Whether such an entry has to read stored values after all, to find their index entries.</summary>
+    public static bool WritesIndexedRecords(Entry entry, GroupStateMachine machine)
+    {
+        foreach (var bytes in EntryPayloadView.Read(entry.Payload.Span).RangeCommands)
+        {
+            if (machine.Owned.Find(RangeCommandsView.RangeOf(bytes))?.Descriptor.Keyspace is not { } keyspace) continue;
+            foreach (var command in RangeCommandsView.CommandBytesOf(bytes))
+                if (CommandView.KeyOf(command) is var key && (key.IsEmpty || machine.Indexes.Covers(keyspace, key)))
+                    return true;
+        }
+        return false;
     }
 }

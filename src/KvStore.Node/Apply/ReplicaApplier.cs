@@ -301,6 +301,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RetriedBatch) services.Park(Replica, batch, own.ToArray());
+            else if (own[^1].Status == CommandStatus.NeedsCoordinator && batch is not RetriedBatch)
+                services.Coordinate(batch, own.ToArray());
             else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) responses.Add(batch.BufferResults(own));
             next += batch.Commands.Count;
         }

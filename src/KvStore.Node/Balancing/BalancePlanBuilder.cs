@@ -84,7 +84,9 @@ internal sealed class BalancePlanBuilder(ClusterSurvey survey, BalancingPolicy p
         (RangePart Part, double Cost)? best = null;
         foreach (var part in parts)
         {
-            if ((part.IsSplit && !maySplit) || cost(part) is not { } own) continue;
+            if ((part.IsSplit && !maySplit) || cost(part) is not { } own
+                || IndexMoves.IsTiedToRecords(survey.Map, part.Range))
+                continue;
             if (!aborts.TryGetValue(part.Range.Id, out var failures))
                 aborts[part.Range.Id] = failures = survey.History.AbortsOf(part.Range.Id);
             var total = own + AbortPenalty * failures;

@@ -4,7 +4,7 @@ namespace KvStore.Node.Balancing;
 
 /// <summary>
 /// Chooses the next hand-offs (docs/internals/balancing.md). It is a pure function of a survey. Placement policies come
-/// first, then load, size and merges, and no goal undoes the work of an earlier one.
+/// first, then indexes, load, size and merges, and no goal undoes the work of an earlier one.
 /// </summary>
 internal static class Planner
 {
@@ -16,6 +16,7 @@ internal static class Planner
         {
             foreach (var pool in survey.Pools.Where(IsSettled))
             {
+                IndexMoves.Plan(pool, draft);
                 LoadMoves.Plan(pool, policy, draft);
                 SizeMoves.Plan(pool, policy, draft);
                 RangeMerges.Plan(pool, policy, draft);

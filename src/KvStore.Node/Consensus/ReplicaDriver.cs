@@ -367,7 +367,7 @@ internal sealed class ReplicaDriver
             if (entry.Kind == EntryKind.ConfigurationChange) configuration = _raft.ConfigurationAt(entry.Index);
         }
         Replica.ApplyWorker.Post(
-            ApplyJob.Apply(Applier, new ApplyJob.Committed(committed, waiting ?? [], configuration)));
+            ApplyJob.Apply(Applier, new ApplyJob.Committed(committed, waiting ?? [], configuration), Replica.Machine));
     }
 
     private void StartSnapshot(ReplicaId follower, MonotonicTime now)

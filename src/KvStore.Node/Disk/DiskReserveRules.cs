@@ -47,11 +47,13 @@ internal static class DiskReserveRules
         Case.GrantLease => command.GrantLease.KeyspaceId == 0,
         Case.KeepLeasesAlive or Case.RevokeLease or Case.AdvanceLeases or Case.EndLeases or Case.ReleaseLeases => true,
         Case.ReleaseLock or Case.WithdrawClaim or Case.RemoveFence or Case.ConfirmFenceRemoval => true,
-        Case.CompactRange or Case.ExpireKeys or Case.ReleaseHistory => true,
+        Case.CompactRange or Case.ExpireKeys or Case.ReleaseHistory or Case.SetIndexes => true,
         // A continuous backup may report its progress, because history can be compacted only up to that point. A new
         // backup may not begin.
         Case.HoldHistory => !command.HoldHistory.Begin,
         Case.HoldSnapshot => command.HoldSnapshot.TimeToLiveUs == 0,
+        Case.PreparePart when command.PreparePart.IndexChanges is { } changes =>
+            !changes.Entries.Any(change => change.HasNewValue),
         Case.PreparePart => command.PreparePart.Kind != PartKind.Transaction
             || !command.PreparePart.Shares.Any(share => HasPut(Transaction.Parser.ParseFrom(share.Transaction))),
         // These commands are allowed because they continue a transaction that this group has already prepared.

@@ -125,7 +125,8 @@ public sealed class KeyspaceOperations
 
     /// <summary>Returns the size of the keys and values in the ranges that this node leads, by keyspace.</summary>
     public Dictionary<KeyspaceId, long> LedBytes() => _replicas.View.Replicas.Where(replica => replica.View.IsLeader)
-        .SelectMany(replica => replica.Machine?.Owned.All ?? []).GroupBy(range => range.Descriptor.Keyspace)
+        .SelectMany(replica => replica.Machine?.Owned.All ?? [])
+        .GroupBy(range => _replicas.View.Map?.Find(range.Descriptor.Keyspace)?.Owner ?? range.Descriptor.Keyspace)
         .ToDictionary(ranges => ranges.Key, ranges => ranges.Sum(range => range.Store.Bytes));
 
     /// <summary>Answers another node when this node's map has reached a revision.</summary>

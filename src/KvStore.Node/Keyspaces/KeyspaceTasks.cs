@@ -12,7 +12,7 @@ namespace KvStore.Node.Keyspaces;
 /// <summary>
 /// The work of a group's leader for keyspaces. The meta group's leader drives drops and watches quotas, and a data
 /// group's leader brings its group in line with the cluster map. Every step is idempotent and follows from the applied
-/// state, so a new leader continues where the last one stopped. Without a drop or a quota, nothing is sent.
+/// state, so a new leader continues where the last one stopped. Nothing is sent while nothing changes.
 /// </summary>
 internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func<ClusterMap?> currentMap,
     Func<DateTimeOffset> wallClock)
@@ -27,7 +27,7 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
 
     private readonly QuotaMonitor _quotas = new(calls);
     /// <summary>When each recent step may be sent again.</summary>
-    private readonly Dictionary<(KeyspaceId Keyspace, GroupId Group, ulong QuotaVersion), MonotonicTime> _sent = [];
+    private readonly Dictionary<(KeyspaceId Keyspace, GroupId Group, ulong Version), MonotonicTime> _sent = [];
     /// <summary>For each keyspace being dropped, the time at which this leader stops waiting for backups.</summary>
     private readonly Dictionary<KeyspaceId, MonotonicTime> _timeLimit = [];
     private MonotonicTime _next;
@@ -47,6 +47,8 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
             return;
         }
         CopyQuotas(map, machine, now);
+        foreach (var indexes in IndexCopies.Outdated(map, replica.Group, machine))
+            Send(new KeyspaceId(indexes.KeyspaceId), replica.Group, new GroupCommand { SetIndexes = indexes }, now);
         RemoveLeftovers(map, machine, now);
         RepeatLostDrops(map, machine, now);
     }
@@ -126,7 +128,8 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
     private void Send(KeyspaceId keyspace, GroupId group, GroupCommand command, MonotonicTime now,
         Action<CommandResult>? succeeded = null)
     {
-        if (!_sent.TryAdd((keyspace, group, command.SetKeyspaceQuota?.Version ?? 0), now + RepeatAfter)) return;
+        var version = command.SetKeyspaceQuota?.Version ?? command.SetIndexes?.Epoch ?? 0;
+        if (!_sent.TryAdd((keyspace, group, version), now + RepeatAfter)) return;
         calls.Call(group, command, now + CallTimeout, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null && result.Status == CommandStatus.Ok) succeeded?.Invoke(result);

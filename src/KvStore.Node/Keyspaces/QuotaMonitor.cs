@@ -9,7 +9,8 @@ namespace KvStore.Node.Keyspaces;
 
 /// <summary>
 /// Runs on the meta group's leader. It adds up the sizes of the keyspaces that have a quota and several ranges, and
-/// records in the cluster map whether each has reached its quota. A single range enforces the quota by itself.
+/// records in the cluster map whether each has reached its quota. A single range enforces the quota by itself. The
+/// ranges of its indexes count towards a keyspace.
 /// </summary>
 internal sealed class QuotaMonitor(GroupCalls calls)
 {
@@ -21,8 +22,7 @@ internal sealed class QuotaMonitor(GroupCalls calls)
     {
         if (now < _next) return;
         var limited = map.Keyspaces.Where(keyspace => keyspace is { Quota.Bytes: > 0, Drop: null })
-            .Select(keyspace =>
-                (Quota: keyspace.Quota!, Ranges: map.Ranges.Where(range => range.Keyspace == keyspace.Id).ToList()))
+            .Select(keyspace => (Quota: keyspace.Quota!, Ranges: map.RangesWithIndexes(keyspace.Id)))
             .Where(each => each.Ranges.Count > 1 || each.Quota.Exceeded).ToList();
         if (limited.Count == 0) return;
         _next = now + Interval;

@@ -1,5 +1,6 @@
 using KvStore.Node.Balancing;
 using KvStore.Node.Calls;
+using KvStore.Node.Expiry;
 using KvStore.Node.Replicas;
 
 namespace KvStore.Node.Leadership;
@@ -15,6 +16,8 @@ internal sealed record LeaderServices(GroupCalls Calls, Balancer Balancer)
 
     /// <inheritdoc cref="Indexes.IndexBuilder.StartBuilds"/>
     public required Action BuildIndexes { get; init; }
+
+    public required Func<GroupReplica, IndexedExpiryTasks> CreateIndexedExpiry { get; init; }
 
     /// <inheritdoc cref="Membership.BootstrapHandshake.CommonVersion"/>
     public required Func<uint?> FoundersVersion { get; init; }

@@ -40,6 +40,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     private readonly PlacementTasks _placement;
     private readonly LeaseTasks _leases;
     private readonly ExpiryTasks _expiry;
+    private readonly IndexedExpiryTasks _indexedExpiry;
     private readonly FenceRemovals _fences;
     private readonly ReconciliationTasks _reconciliation;
     private readonly TransactionTasks _transactions;
@@ -58,6 +59,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         _placement = new PlacementTasks(replica, services, followers, leader.Balancer, leader.Calls);
         _leases = new LeaseTasks(replica, leader.Calls);
         _expiry = new ExpiryTasks(replica);
+        _indexedExpiry = leader.CreateIndexedExpiry(replica);
         _fences = new FenceRemovals(replica, leader.Calls);
         _reconciliation = new ReconciliationTasks(replica, leader.Calls, services.Map);
         _transactions = new TransactionTasks(replica, leader.SweepTransactions);
@@ -85,6 +87,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         _placement.Run(_raft, _proposals, now);
         _leases.Run(_raft, _proposals, _clock, now);
         _expiry.Run(_raft, _proposals, _clock, now);
+        _indexedExpiry.Run(_raft, now);
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
         _transactions.Run(_raft, now);
@@ -111,6 +114,7 @@ internal sealed class LeaderTasks : ILeaderTasks
 
     private static ClusterFeature FeatureOf(ChangeClusterMap change) => change switch
     {
+        { CreateIndex: not null } or { SetIndexProgress: not null } => ClusterFeature.Indexes,
         { PlaceKeyspace: not null } => ClusterFeature.Regions,
         { BeginHandOff: not null } or { BeginMerge: not null } => ClusterFeature.MovingRanges,
         _ => ClusterFeature.ChangingMap,

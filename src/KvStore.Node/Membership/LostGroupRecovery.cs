@@ -20,13 +20,14 @@ internal static class LostGroupRecovery
 {
     /// <summary>
     /// Whether the group may be recreated empty: it has no voter left, and each of its keyspaces was either given up by
-    /// the operator or is being dropped.
+    /// the operator, is being dropped, or is an index, which the recovery rebuilds.
     /// </summary>
     public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery,
         IReadOnlyCollection<string> abandoned) =>
         map.Supports(ClusterFeature.Reconciling) && id != GroupId.Meta && map.Find(id) is { } group
         && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
-        && KeyspacesOf(map, id).All(keyspace => keyspace.Drop is not null || abandoned.Contains(keyspace.Name));
+        && KeyspacesOf(map, id).All(keyspace =>
+            keyspace.Drop is not null || keyspace.Id.IsIndex || abandoned.Contains(keyspace.Name));
 
     /// <summary>
     /// Makes the map list a learner of the group on this node, and returns its id. Every step can be repeated.

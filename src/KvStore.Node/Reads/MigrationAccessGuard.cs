@@ -3,7 +3,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// Denies clients access to a range that a migration is filling, because its keys are incomplete or old.
+/// Denies clients access to a range that a migration is filling, because its keys are incomplete or old, and to
+/// the entries of an index.
 /// </summary>
 internal static class MigrationAccessGuard
 {
@@ -18,7 +19,10 @@ internal static class MigrationAccessGuard
             Reason = NodeErrorReason.Migrating, RetryAfter = TimeSpan.FromMilliseconds(200),
         };
 
-    /// <exception cref="NodeException">A migration is in progress.</exception>
+    /// <exception cref="NodeException">A migration is in progress, or the range belongs to an index.</exception>
     public static OwnedRange ForClients(this OwnedRange range) =>
-        range.IsMigrating ? throw new NodeException(Migrating()) : range;
+        range.IsMigrating ? throw new NodeException(Migrating())
+        : range.Descriptor.Keyspace.IsIndex ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
+            $"range {range.Descriptor.Id} stores the entries of an index; query the index instead"))
+        : range;
 }

@@ -1,6 +1,8 @@
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Routing;
 
@@ -29,7 +31,7 @@ internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits wait
             return true;
         }
         if (map.Find(route.Range) is not { } range || now.Find(range.Group) is not { Throttle: { } throttle } replica
-            || throttle.Range != range.Id || throttle.TryTake(batch.Commands.Bytes.Length)) return false;
+            || !Feeds(map, range, throttle.Range) || throttle.TryTake(batch.Commands.Bytes.Length)) return false;
         Hold(batch, () => throttle.HasAllowance || replica.Throttle != throttle);
         return true;
     }
@@ -41,11 +43,22 @@ internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits wait
     public bool TryRepeat(WriteBatch batch)
     {
         if (view().Map is not { } map || map.HandOffs.Count + map.EndedHandOffs.Count == 0) return false;
-        var route = batch.Commands.Route;
-        var isKnown = HandOffRouting.IsInTransit(view(), route) || map.Find(route.Range)?.Epoch != route.Epoch;
-        Hold(batch, () => isKnown || view().Map != map, time.Now + HandOffWaits.PlanAgainAfter);
+        Repeat(batch);
         return true;
     }
+
+    /// <summary>Retries a batch that was not applied, when the cluster map has changed or after a short time.</summary>
+    public void Repeat(WriteBatch batch)
+    {
+        var (map, route) = (view().Map, batch.Commands.Route);
+        var isKnown = HandOffRouting.IsInTransit(view(), route) || map?.Find(route.Range)?.Epoch != route.Epoch;
+        Hold(batch, () => isKnown || view().Map != map, time.Now + HandOffWaits.PlanAgainAfter);
+    }
+
+    /// <summary>Whether writes to a range can change another one, which is itself or belongs to an index.</summary>
+    private static bool Feeds(ClusterMap map, RangeDescriptor written, RangeId other) => other == written.Id
+        || (map.Find(other) is { } entries && map.FindIndex(entries.Keyspace) is { } index
+            && index.Definition.KeyspaceId == written.Keyspace.Value && index.Schema.Records.Overlaps(written.Keys));
 
     private void Hold(WriteBatch batch, Func<bool> isReady, MonotonicTime? resumeAt = null)
     {

@@ -6,6 +6,7 @@ using KvStore.Node.Reads;
 using KvStore.Node.Reports;
 using KvStore.Node.SnapshotReads;
 using KvStore.Node.Transactions;
+using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -22,6 +23,8 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
     KeyReads keyReads, TimeSpan lockTimeout)
     : IQueryServer
 {
+    public required IndexStepServer IndexSteps { private get; init; }
+
     public void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed) =>
         _ = ServeAsync(query, completed);
 
@@ -44,6 +47,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
     {
         { HasStatisticsOfGroup: true } => ValueTask.FromResult(reports.Answer(new GroupId(query.StatisticsOfGroup))),
         { HasAwaitedMapRevision: true } => keyspaces.ConfirmMapAsync(query.AwaitedMapRevision),
+        { IndexStep: { } step } => IndexSteps.ServeAsync(step),
         { MapRevisionOfLeader: true } => ReadMapRevisionAsync(),
         { HasInheritedHoldsOfGroup: true } => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
             ReadConsistency.Linearizable, static (machine, _) => ListInheritedHolds(machine), CancellationToken.None),

@@ -67,7 +67,7 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
             }
             else if (started++ < RecordsPerSweepMax)
             {
-                Deliver(replica, record.Id, [.. record.Participants.Select(group => (group, record.Finish(group)))]);
+                Deliver(replica, record.Id, [.. record.Finishes]);
             }
         }
         if (forget.Count == 0) return;

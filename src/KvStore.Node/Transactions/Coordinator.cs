@@ -8,6 +8,8 @@ using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Indexes;
 
 namespace KvStore.Node.Transactions;
 
@@ -23,6 +25,7 @@ namespace KvStore.Node.Transactions;
 /// <item>Each group prepares its part, one after the other in order of group id, which excludes deadlock.</item>
 /// <item>Preparing a part evaluates it without applying its writes. If the comparisons of later parts select the other
 /// branch (success or failure), the part is prepared again.</item>
+/// <item>The index entries that the parts have derived are prepared (<see cref="IndexAttempt"/>).</item>
 /// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
 /// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
 /// </list>
@@ -96,7 +99,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     private void Rerun(Attempt attempt, IReadOnlyList<int> parts)
     {
         var (left, sent) = (parts.Count, time.Now);
-        if (left == 0) Decide(attempt);
+        if (left == 0) PlanEntries(attempt);
         foreach (var part in parts)
         {
             var group = attempt.Parts[part].Group;
@@ -106,9 +109,45 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
                 attempt.Steps.Reran(part, result);
                 if (--left > 0) return;
                 attempt.Request.Batch.Stages.Replication += time.Now - sent;
-                Decide(attempt);
+                PlanEntries(attempt);
             });
         }
+    }
+
+    private void PlanEntries(Attempt attempt)
+    {
+        attempt.Entries = new IndexAttempt(attempt.Request.Plan, attempt.Steps, view().Map!);
+        PrepareEntries(attempt, attempt.Entries);
+    }
+
+    private void PrepareEntries(Attempt attempt, IndexAttempt entries)
+    {
+        if (entries.LacksIndex || entries.FalseCondition is not null)
+        {
+            Abort(attempt);
+            if (entries.LacksIndex) AwaitIndex(attempt.Request);
+            else Start(attempt.Request.WithFalseCondition(entries.FalseCondition!.Value));
+        }
+        else if (entries.Next() is { } part)
+        {
+            var (command, sent) = (part.ToCommand(ids.UnixSecond), time.Now);
+            participants.Call(part.Group, new() { PreparePart = command }, attempt.Request.Batch.Deadline,
+                (result, error) =>
+                {
+                    attempt.Request.Batch.Stages.Add(participants.StagesOf(part.Group, command, sent, result, error));
+                    if (!MayContinue(attempt, part.Group, result, error)) return;
+                    entries.Prepared(part, result);
+                    PrepareEntries(attempt, entries);
+                });
+        }
+        else Decide(attempt, entries);
+    }
+
+    /// <summary>Plans the transaction again when an index has been created, moved or dropped.</summary>
+    private void AwaitIndex(CrossRangeRequest request)
+    {
+        request.Replica.Unqueue(request.Batch);
+        moving.Repeat(request.Batch);
     }
 
     /// <summary>Aborts the attempt unless the step has succeeded and the attempt can still commit.</summary>
@@ -118,6 +157,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         if (error is null && result.Status == CommandStatus.Ok && leadsTerm) return true;
         Abort(attempt);
         if (error is null && result.Status is CommandStatus.Ok or CommandStatus.Aborted) Restart(attempt.Request);
+        else if (error is null && result.Status == CommandStatus.EpochNotMatch && attempt.Entries is not null)
+            AwaitIndex(attempt.Request);
         else if (error is null && result.Status == CommandStatus.EpochNotMatch)
             PlanAgain(attempt.Request, Participants.Refusal(group, result, error));
         else Fail(attempt.Request, Participants.Refusal(group, result, error));
@@ -134,6 +175,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         End(attempt);
         for (var part = 0; part < attempt.PartsAsked; part++)
             participants.Call(attempt.Parts[part].Group, attempt.Steps.Finish(part, default));
+        foreach (var (group, abort) in attempt.Entries?.Finish(commitSecond: null) ?? [])
+            participants.Call(group, abort);
     }
 
     private void End(Attempt attempt)
@@ -159,10 +202,18 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     /// Proposes the Decide exactly once. A repeated Decide could not distinguish an abort from a commit whose record
     /// has been removed.
     /// </summary>
-    private void Decide(Attempt attempt)
+    private void Decide(Attempt attempt, IndexAttempt entries)
     {
         var request = attempt.Request;
-        attempt.Decision = new GroupProposal(request.Decide(attempt.Steps, ids.UnixSecond), request.Batch.Deadline,
+        var command = request.Decide(attempt.Steps, ids.UnixSecond);
+        entries.AddTo(command.DecideTransaction);
+        if (command.DecideTransaction.Status != (uint)CommandStatus.Ok && request.Shorten() is { } shorter)
+        {
+            Abort(attempt);
+            Start(shorter);
+            return;
+        }
+        attempt.Decision = new GroupProposal(command, request.Batch.Deadline,
             (_, result, error) => calls.Post(() => Decided(attempt, result, error)));
         request.Replica.Loop.Post(LoopInput.Propose(request.Replica, attempt.Decision));
         releasing(request.Replica, attempt.Id);
@@ -183,11 +234,12 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         }
 
         End(attempt);
-        var finishes = Enumerable.Range(0, attempt.Parts.Count)
-            .Where(part => attempt.Parts[part].Group != request.Replica.Group)
-            .Select(part => (attempt.Parts[part].Group, Command: attempt.Steps.Finish(part, result))).ToList();
-        if (TransactionAttempt.HasCommitRecord(result)) delivery.Deliver(request.Replica, attempt.Id, finishes);
-        else foreach (var (group, command) in finishes) participants.Call(group, command);
+        var isTransaction = request.Kind == CommandKind.Transaction;
+        if (isTransaction) Finish(attempt, result);
+        // The result of another command does not show the commit record. If the replica is replacing its state, the
+        // participants have to ask for the outcome.
+        else if (request.Replica.Machine is { } machine)
+            Finish(attempt, new CommandResult { CommitSecond = machine.Commits.Find(attempt.Id)?.Second });
 
         if (result.Status == CommandStatus.Aborted)
         {
@@ -195,10 +247,21 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
             return;
         }
         if (result.Status == CommandStatus.Ok) counts.CountCommit();
-        if (result is { Status: CommandStatus.Ok, Succeeded: false }) counts.CountFailedCompare();
+        if (isTransaction && result is { Status: CommandStatus.Ok, Succeeded: false }) counts.CountFailedCompare();
         request.Replica.Unqueue(request.Batch);
         if (result.Status == CommandStatus.EpochNotMatch && moving.TryRepeat(request.Batch)) return;
-        request.Batch.Applied([result with { CommitSecond = null }]);
+        request.Batch.Applied([isTransaction ? result with { CommitSecond = null } : result]);
+    }
+
+    private void Finish(Attempt attempt, CommandResult decided)
+    {
+        var replica = attempt.Request.Replica;
+        var finishes = Enumerable.Range(0, attempt.Parts.Count)
+            .Where(part => attempt.Parts[part].Group != replica.Group)
+            .Select(part => (attempt.Parts[part].Group, Command: attempt.Steps.Finish(part, decided)))
+            .Concat(attempt.Entries!.Finish(decided.CommitSecond)).ToList();
+        if (TransactionAttempt.HasCommitRecord(decided)) delivery.Deliver(replica, attempt.Id, finishes);
+        else foreach (var (group, command) in finishes) participants.Call(group, command);
     }
 
     private static void Fail(CrossRangeRequest request, NodeError error)
@@ -222,6 +285,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         /// locks.
         /// </summary>
         public int PartsAsked { get; set; }
+
+        /// <summary>The parts in indexes, or null until all records are locked.</summary>
+        public IndexAttempt? Entries { get; set; }
 
         /// <summary>The proposal of the Decide command, or null until it is proposed.</summary>
         public GroupProposal? Decision { get; set; }

@@ -3,6 +3,7 @@ using KvStore.Node.Routing;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
@@ -15,6 +16,9 @@ namespace KvStore.Node.Transactions;
 internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica, Transaction Transaction,
     TransactionPlan Plan, ulong LowestAwaited, ulong Sequence)
 {
+    /// <summary>The kind of the caller's command. Any command is run as a transaction if its entries need it.</summary>
+    public CommandKind Kind { get; private init; }
+
     /// <exception cref="NodeException">The request is invalid.</exception>
     public static CrossRangeRequest Read(WriteBatch batch, GroupReplica replica, ClusterMap map)
     {
@@ -22,12 +26,12 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         var commands = view.Commands;
         if (view.Count != 1 || !commands.MoveNext())
             throw Invalid("across_ranges: the transaction must be the only command of its batch");
-        var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
         // Check the route again, because this map may be newer than the one that it was first checked with.
         var range = map.Find(view.Route.Range)
             ?? throw new NodeException(RangeOwnershipErrors.Unknown(map, view.Route));
         if (range.Epoch != view.Route.Epoch)
             throw new NodeException(RangeOwnershipErrors.Replaced(map, view.Route, range));
+        var transaction = EquivalentTransaction.Of(commands.Current, range.Keys, EquivalentTransaction.LoadPutsMax);
         TransactionPlan plan;
         try
         {
@@ -40,14 +44,41 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         }
         return plan.FirstRange.Id == range.Id
             ? new CrossRangeRequest(batch, replica, transaction, plan, view.LowestAwaited, commands.Current.Sequence)
+            {
+                Kind = commands.Current.Kind,
+            }
             : throw Invalid($"route: the first key belongs to range {plan.FirstRange.Id}, not {range.Id}");
     }
 
     public GroupCommand Decide(TransactionAttempt attempt, ulong unixSecond)
     {
         var fence = Batch.Commands.Fences is [var only] ? new Fence { Lock = only.Lock, Token = only.Token } : null;
-        return attempt.Decide(Batch.Commands.Route, Batch.Commands.Session, LowestAwaited, Sequence, fence, unixSecond);
+        var command =
+            attempt.Decide(Batch.Commands.Route, Batch.Commands.Session, LowestAwaited, Sequence, fence, unixSecond);
+        if (Kind != CommandKind.Transaction) command.DecideTransaction.AnswerAs = (uint)Kind;
+        return command;
     }
+
+    /// <summary>Returns the request with a condition on an index replaced by one that is false.</summary>
+    public CrossRangeRequest WithFalseCondition(int position)
+    {
+        var changed = Transaction.Clone();
+        changed.Compares[position] = IndexConditions.False(changed.Compares[position]);
+        return With(changed);
+    }
+
+    /// <summary>
+    /// Returns the first half of a load that has been refused, or null if the refusal is the answer. A load applies its
+    /// puts up to the first one that fails.
+    /// </summary>
+    public CrossRangeRequest? Shorten() => Kind == CommandKind.Load && Transaction.Success is { Count: > 1 } puts
+        ? With(new Transaction { Success = { puts.Take(puts.Count / 2) } }) : null;
+
+    private CrossRangeRequest With(Transaction changed) => this with
+    {
+        Transaction = changed,
+        Plan = TransactionPlan.Cut(changed, Plan.FirstRange.Keyspace, Plan.Parts.SelectMany(part => part.Ranges)),
+    };
 
     private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

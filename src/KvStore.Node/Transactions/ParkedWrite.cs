@@ -1,11 +1,9 @@
-using System.Buffers;
 using Google.Protobuf;
 using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
-using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Transactions;
@@ -16,23 +14,21 @@ namespace KvStore.Node.Transactions;
 /// </summary>
 internal sealed class ParkedWrite : LockWaiter
 {
-    private const uint CommandTag = RangeCommands.CommandsFieldNumber << 3 | WireReader.LengthDelimited;
-
     private readonly WriteBatch _batch;
     private readonly KeyspaceId _keyspace;
     private readonly CommandResult[] _results;
-    private readonly Range[] _commands;
-    private readonly byte[] _head;
+    private readonly BatchCommands _commands;
+    private readonly Action<WriteBatch, CommandResult[]> _answer;
 
     /// <summary>The positions of the commands that remain to be applied, in order.</summary>
     private readonly List<int> _pending;
     private KeyLocks? _locks;
 
     public ParkedWrite(WriteBatch batch, KeyspaceId keyspace, CommandResult[] results, MonotonicTime now,
-        TimeSpan timeLimit) : base(now)
+        TimeSpan timeLimit, Action<WriteBatch, CommandResult[]> answer) : base(now)
     {
         (_batch, _keyspace, _results) = (batch, keyspace, results);
-        (_head, _commands) = Cut(batch.Commands.Bytes.Span);
+        (_commands, _answer) = (new BatchCommands(batch.Commands), answer);
         _pending = [.. Enumerable.Range(0, results.Length).Where(IsLocked)];
         TimeLimit = timeLimit;
         GivesUpAt = now + TimeLimit;
@@ -59,16 +55,7 @@ internal sealed class ParkedWrite : LockWaiter
     public PreparedTransaction? FindBlocker(PreparedTransactionSet? open) => FindBlocker(open, _pending[0], Locks);
 
     /// <summary>Returns the pending commands as a batch.</summary>
-    public ValidatedCommands Pending()
-    {
-        if (_pending.Count == _results.Length) return _batch.Commands;
-        var bytes = new ArrayBufferWriter<byte>();
-        bytes.Write(_head);
-        foreach (var position in _pending) bytes.Write(_batch.Commands.Bytes.Span[_commands[position]]);
-        Invariant.That(CommandValidator.Check(bytes.WrittenMemory, CommandLimits.Highest, out var pending) is null,
-            "a part of a valid batch is valid");
-        return pending;
-    }
+    public ValidatedCommands Pending() => _commands.Select(_pending);
 
     /// <summary>Records the results of <see cref="Pending"/>.</summary>
     public void Take(CommandResult[] results, WriteBatch applied)
@@ -92,7 +79,7 @@ internal sealed class ParkedWrite : LockWaiter
     public void Answer()
     {
         ReportWait();
-        _batch.Applied(_results);
+        _answer(_batch, _results);
     }
 
     public override void Fail(NodeError error)
@@ -112,32 +99,9 @@ internal sealed class ParkedWrite : LockWaiter
     private PreparedTransaction? FindBlocker(PreparedTransactionSet? open, int position, KeyLocks locks)
     {
         var takesOver = _batch.Commands.AcrossRanges
-            ? Transaction.Parser.ParseFrom(CommandAt(position).Transaction).Reservation : ByteString.Empty;
+            ? Transaction.Parser.ParseFrom(_commands[position].Transaction).Reservation : ByteString.Empty;
         return open?.All.FirstOrDefault(part => part.BlocksTransaction(locks, takesOver));
     }
 
-    private KeyLocks LocksOf(int position) => KeyLocks.Of(_keyspace, CommandAt(position));
-
-    private CommandView CommandAt(int position)
-    {
-        var field = new WireReader(_batch.Commands.Bytes.Span[_commands[position]]);
-        field.TryReadTag(out _);
-        return CommandView.Read(field.ReadBytes());
-    }
-
-    /// <summary>
-    /// Splits an encoded batch into its fields other than commands, and the byte range of each command.
-    /// </summary>
-    private static (byte[] Head, Range[] Commands) Cut(ReadOnlySpan<byte> batch)
-    {
-        var (head, commands) = (new List<byte>(), new List<Range>());
-        var reader = new WireReader(batch);
-        for (var start = 0; reader.TryReadTag(out var tag); start = reader.Position)
-        {
-            reader.Skip(tag);
-            if (tag == CommandTag) commands.Add(start..reader.Position);
-            else head.AddRange(batch[start..reader.Position]);
-        }
-        return ([.. head], [.. commands]);
-    }
+    private KeyLocks LocksOf(int position) => KeyLocks.Of(_keyspace, _commands[position]);
 }

@@ -60,6 +60,9 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         Turns = new HotKeyScheduler(view, calls, _time);
     }
 
+    /// <summary>Receives the results of a batch that has waited for key locks.</summary>
+    public required Action<WriteBatch, CommandResult[]> Answer { private get; init; }
+
     public TransactionCounts Counts { get; }
 
     public LockOwners Owners { get; } = new();
@@ -74,7 +77,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
 
     /// <summary>
     /// Takes a batch with a transaction across ranges, which has reserved space in the group's queue. Returns false if
-    /// all its keys are in this group, so that it must be proposed like any other batch. Thread-safe.
+    /// it needs no coordinator, so that it must be proposed like any other batch. Thread-safe.
     /// </summary>
     public bool TryCoordinate(WriteBatch batch, GroupReplica replica)
     {
@@ -91,7 +94,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         }
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RetriedBatch)
             KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
-        if (request.Plan.Parts.Count == 1) return false;
+        if (request.Plan.Parts.Count == 1 && !batch.NeedsCoordinator) return false;
         if (batch is HotKeyCommit commit) commit.SpansGroups = true;
         if (batch is RetriedBatch repeated)
         {
@@ -111,7 +114,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         var timeLimit =
             results.Length > 1 ? _calls.RoundTrips.Stretch(KeyLockTimeouts.BatchTimeout) : _options.LeaderTimeout;
         if (_view().Map?.Find(batch.Commands.Route.Range) is not { } range) batch.Applied(results);
-        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, timeLimit));
+        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, timeLimit, Answer));
     });
 
     /// <summary>Keeps new transactions from locking the keys for writing, until disposed. Thread-safe.</summary>
@@ -151,7 +154,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
                 Releasing(replica, finished);
                 return true;
             case GroupCommand.CommandOneofCase.ResolvePart:
-                if (_coordinator.IsRunning(AttemptId.From(command.ResolvePart.Attempt)))
+                if (_coordinator.IsRunning(AttemptId.From(command.ResolvePart.Attempt).Whole))
                     proposal.Completed(LogIndex.None, PreparedTransactionResolver.StillRunning, null);
                 else ProposeWithheld(replica, proposal, new GroupId(command.ResolvePart.Group));
                 return true;

@@ -17,6 +17,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Node.Writes;
 
@@ -36,13 +37,16 @@ namespace KvStore.Node.Writes;
 /// </item>
 /// <item><see cref="WriteBatch.Applied"/>: the caller receives the results.</item>
 /// </list>
-/// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue.
+/// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue, and so does a command
+/// whose index entries lie in other groups.
 /// </summary>
 internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, ReplicaRegistry replicas, WalWriter wal,
     GroupCalls calls, LeaseRegistrations leaseAdmissions, TransactionDispatcher transactions,
     HandOffWriteRetrier moving,
     NodeFailure failure, ITimeSource time, Func<bool> isStopping)
 {
+    private static readonly CommandResult Uncoordinated = new(CommandStatus.NeedsCoordinator, default);
+
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
     /// <summary>Takes a batch, whose callbacks report the outcome, possibly before this method returns.</summary>
@@ -53,6 +57,20 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             transactions.Turns.Commit(batch, Propose);
         else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
         else Enqueue(batch);
+    }
+
+    /// <summary>
+    /// Gives a batch its results, after running the commands that need a coordinator for their index entries.
+    /// </summary>
+    public void Answer(WriteBatch batch, CommandResult[] results)
+    {
+        if (!Array.Exists(results, result => result.Status == CommandStatus.NeedsCoordinator)) batch.Applied(results);
+        else if (results.Length > 1) calls.Post(new SplitBatch(batch, results, calls, Propose).RunWave);
+        else
+        {
+            batch.NeedsCoordinator = true;
+            calls.Post(() => Propose(batch));
+        }
     }
 
     /// <summary>
@@ -136,7 +154,14 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     {
         if (moving.TryHold(batch)) return;
         if (ValidateAndReserve(batch, out var replica) is { } error) batch.Failed(error);
-        else if (batch.Commands.AcrossRanges && transactions.TryCoordinate(batch, replica!)) return;
+        else if (batch is { NeedsCoordinator: false } and not RetriedBatch && replica!.Machine is { } machine
+            && IndexRouting.BeginsWithRemoteEntries(machine, batch.Commands))
+        {
+            replica.Unqueue(batch);
+            Answer(batch, [.. Enumerable.Repeat(Uncoordinated, batch.Commands.Count)]);
+        }
+        else if ((batch.Commands.AcrossRanges || batch.NeedsCoordinator) && transactions.TryCoordinate(batch, replica!))
+            return;
         else if (batch.Commands.Leases is { } leases && Unknown(leases, replica!) is { Count: > 0 } unknown)
             AdmitLeases(batch, replica!, unknown);
         else replica!.Loop.Post(LoopInput.Propose(replica, batch));
@@ -171,6 +196,8 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
         if (map.Find(route.Range) is not { } range) return RangeOwnershipErrors.Unknown(map, route);
+        if (range.Keyspace.IsIndex)
+            return new(NodeErrorCode.InvalidArgument, new Refusal(RefusalCode.WriteToIndex, range.Id).Message);
         if (RangeOwnershipErrors.HasMoved(range, route)) return RangeOwnershipErrors.Replaced(map, route, range);
         if (NewestFeatureOf(batch.Commands) is { } feature
             && map.Check(feature, FeatureChecks.OutdatedMapDelay) is { } tooOld)
@@ -203,6 +230,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     /// </summary>
     private static ClusterFeature? NewestFeatureOf(ValidatedCommands commands) => commands switch
     {
+        { UsesIndexes: true } => ClusterFeature.Indexes,
         { OmitsValues: true } => ClusterFeature.OmittedValues,
         { UsesUpdates: true } => ClusterFeature.AtomicUpdates,
         { UsesLoad: true } => ClusterFeature.Loads,

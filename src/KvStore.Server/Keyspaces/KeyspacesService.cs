@@ -40,7 +40,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         {
             var map = ranges.Map;
             var reports = await node.RangeReports.ReadAsync(WaitUntil(context)).ConfigureAwait(false);
-            var listed = map.Keyspaces.OrderBy(keyspace => keyspace.Name, StringComparer.Ordinal);
+            var listed = map.Keyspaces.Where(keyspace => !keyspace.Id.IsIndex)
+                .OrderBy(keyspace => keyspace.Name, StringComparer.Ordinal);
             return new ListKeyspacesResponse { Keyspaces = { listed.Select(each => StatusOf(each, map, reports)) } };
         }
         catch (NodeException e)
@@ -150,11 +151,14 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
     private KeyspaceStatus StatusOf(KeyspaceDescriptor keyspace, ClusterMap map,
         IReadOnlyDictionary<RangeId, RangeReport> reports)
     {
-        var parts = map.Ranges.Where(range => range.Keyspace == keyspace.Id)
-            .Select(range => reports.GetValueOrDefault(range.Id)).ToList();
-        var status = new KeyspaceStatus { Keyspace = KeyspaceMessages.ToProto(keyspace), Ranges = (uint)parts.Count };
-        if (!parts.Contains(null))
-            (status.Keys, status.Bytes) = ((ulong)parts.Sum(part => part!.Keys), (ulong)parts.Sum(part => part!.Bytes));
+        var counted = map.RangesWithIndexes(keyspace.Id);
+        var own = counted.FindAll(range => range.Keyspace == keyspace.Id);
+        var status = new KeyspaceStatus { Keyspace = KeyspaceMessages.ToProto(keyspace), Ranges = (uint)own.Count };
+        if (own.TrueForAll(range => reports.ContainsKey(range.Id)))
+        {
+            status.Keys = (ulong)own.Sum(range => reports[range.Id].Keys);
+            status.Bytes = (ulong)counted.Sum(range => reports.GetValueOrDefault(range.Id)?.Bytes ?? 0);
+        }
         var outage = OutageOf(keyspace, map, reports);
         (status.Outage, status.Lost) = (outage?.Text ?? "", outage?.IsLost ?? false);
         status.PlacementViolation = keyspace.Placement.IsNone ? ""
@@ -178,7 +182,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
     private static ulong Checked(ulong quotaBytes) => quotaBytes <= long.MaxValue ? quotaBytes
         : throw Error(NodeErrorCode.InvalidArgument, $"quota_bytes: the limit is {long.MaxValue}");
 
-    private static KeyspaceDescriptor Find(ClusterMap map, string name) => map.FindKeyspace(name)
+    private static KeyspaceDescriptor Find(ClusterMap map, string name) =>
+        (map.FindKeyspace(name) is { Id.IsIndex: false } found ? found : null)
         ?? throw Error(NodeErrorCode.NotFound,
             $"there is no keyspace '{name}'; kvctl keyspace list shows the keyspaces");
 

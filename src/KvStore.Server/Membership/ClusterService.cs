@@ -66,7 +66,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
             RequestBytesMax = (uint)RequestLimits.MessageBytesMax(options),
-            Keyspaces = { map.Keyspaces.Select(KeyspaceMessages.ToProto) },
+            Keyspaces = { map.Keyspaces.Where(each => !each.Id.IsIndex).Select(KeyspaceMessages.ToProto) },
             DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };
         foreach (var keyspace in answer.Keyspaces)
@@ -93,7 +93,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             answer.Groups.Add(group);
         }
 
-        foreach (var r in map.Ranges) answer.Ranges.Add(Errors.ToProto(r, map));
+        foreach (var r in map.Ranges.Where(each => !each.Keyspace.IsIndex)) answer.Ranges.Add(Errors.ToProto(r, map));
         return answer;
     }
 

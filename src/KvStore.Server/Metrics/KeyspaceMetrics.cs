@@ -39,7 +39,7 @@ internal static class KeyspaceMetrics
             KeyspaceOutage.Find(node, node.Map!, keyspace, isLeaderless: static _ => false) is not null;
 
         IEnumerable<Measurement<long>> Measure(Func<KeyspaceDescriptor, long> value) =>
-            (node.Map?.Keyspaces ?? []).Select(keyspace =>
+            (node.Map?.Keyspaces ?? []).Where(keyspace => !keyspace.Id.IsIndex).Select(keyspace =>
                 new Measurement<long>(value(keyspace), new KeyValuePair<string, object?>("keyspace", keyspace.Name)));
     }
 }

@@ -4,10 +4,12 @@ using KvStore.Shared.Updates;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 
@@ -19,7 +21,7 @@ namespace KvStore.StateMachine.Commands;
 /// and the client session.
 /// </summary>
 internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
-    PreparedTransactionTable parts, TransactionExecutor transactions, EntryContext entry)
+    PreparedTransactionTable parts, TransactionExecutor transactions, EntryWriter entries, EntryContext entry)
 {
     /// <summary>The maximum length of a long in decimal: 19 digits and a sign.</summary>
     private const int LongBytesMax = 20;
@@ -31,6 +33,9 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         // therefore means that this replica's release is too old to continue.
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
         if (range.IsMigrating) return MigrationCommands.Closed(entry);
+        if (range.Descriptor.Keyspace.IsIndex)
+            return entry.Refuse(
+                CommandStatus.InvalidArgument, range.Revision, new(RefusalCode.WriteToIndex, range.Descriptor.Id));
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
         if (command.Kind == CommandKind.Load) return Load(range, command);
@@ -48,6 +53,16 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             CommandKind.Delete => Delete(range, command.Key),
             CommandKind.CompareAndSwap => CompareAndSwap(range, command),
             _ => Increment(range, command.Key, command.Delta, command.Ttl),
+        };
+    }
+
+    /// <summary>Returns the result of a CompareAndSwap whose comparison has failed.</summary>
+    public static CommandResult Mismatch(HostedRange range, ReadOnlySpan<byte> key, ulong now)
+    {
+        KeyValue? current = range.Store.TryReadNewest(key, out var found) ? found : null;
+        return new CommandResult(CommandStatus.Mismatch, range.Revision)
+        {
+            Current = current, RemainingTtlMilliseconds = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, now),
         };
     }
 
@@ -73,6 +88,9 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     {
         if (!entry.Keyspaces.AllowsPut(range, key, value.Length))
             return new CommandResult(CommandStatus.QuotaExceeded, range.Revision);
+        if (entry.Indexes.Covers(range.Descriptor.Keyspace, key)
+            && WriteEntries(range, key, value, CommandKind.Put) is { } refused)
+            return refused;
         var revision = range.Revision.Next;
         var before = ttl.Keep && range.Store.TryGetNewest(key, out var state) ? state.Deadline : 0;
         records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.Now));
@@ -82,6 +100,9 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
 
     private CommandResult Delete(HostedRange range, ReadOnlySpan<byte> key)
     {
+        if (entry.Indexes.Covers(range.Descriptor.Keyspace, key)
+            && WriteEntries(range, key, default, CommandKind.Delete) is { } refused)
+            return refused;
         var revision = range.Revision.Next;
         if (!records.Delete(range, key, revision, OnlyRecord))
             return new CommandResult(CommandStatus.Ok, range.Revision);
@@ -89,23 +110,33 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         return new CommandResult(CommandStatus.Ok, revision) { Existed = true };
     }
 
+    /// <summary>Writes the entries for a put or delete that is about to happen, or returns its refusal.</summary>
+    private CommandResult? WriteEntries(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
+        CommandKind write)
+    {
+        try
+        {
+            var planner = new IndexPlanner(entry);
+            if (write == CommandKind.Put) planner.Put(range, key, value);
+            else planner.Delete(range, key);
+            entries.WriteAll(range.Descriptor.Keyspace, planner.ToMessages(), repair: null);
+            return null;
+        }
+        catch (TransactionRefusedException e)
+        {
+            return entry.Refuse(e.Status, range.Revision, e.OfWholeTransaction);
+        }
+    }
+
     private CommandResult CompareAndSwap(HostedRange range, in CommandView command)
     {
         if (command.HasExpected && command.HasExpectedModRevision)
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
-        if (!Matches(range, command))
-        {
-            KeyValue? current = range.Store.TryReadNewest(command.Key, out var found) ? found : null;
-            var remaining = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, entry.Now);
-            return new CommandResult(CommandStatus.Mismatch, range.Revision)
-            {
-                Current = current, RemainingTtlMilliseconds = remaining,
-            };
-        }
+        if (!Matches(range, command)) return Mismatch(range, command.Key, entry.Now);
         if (command.HasValue)
             return Put(range, command.Key, command.Value, command.Ttl, success: new() { Succeeded = true });
         var deleted = Delete(range, command.Key);
-        return deleted with { Succeeded = true };
+        return deleted with { Succeeded = deleted.Status == CommandStatus.Ok };
     }
 
     private static bool Matches(HostedRange range, in CommandView command)

@@ -50,7 +50,8 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// retry it with the same sequence number.
     /// </summary>
     internal bool IsFinal => Status is not (CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered
-        or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch);
+        or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch
+        or CommandStatus.NeedsCoordinator);
 
     /// <summary>
     /// Returns the result of a command that is blocked by a key lock. The argument is the sequence number, within this

@@ -66,4 +66,9 @@ public enum CommandStatus : byte
     Compacted = 130,
     /// <summary>The command names a revision that the range has not reached: nothing was applied.</summary>
     FutureRevision = 131,
+    /// <summary>
+    /// The command's index entries are locked or lie in another group, so it needs two-phase commit. The command was
+    /// not applied, and the client session does not store the result. The leader never passes this status to a caller.
+    /// </summary>
+    NeedsCoordinator = 220,
 }

@@ -27,7 +27,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512, OmittedValue = 1024,
+        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512, OmittedValue = 1024, Index = 2048,
     }
 
     /// <returns>Null if the commands are valid.</returns>
@@ -70,6 +70,7 @@ public static class CommandValidator
             UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
             DeletesIntervals = (features & Features.IntervalDelete) != 0, UsesLoad = (features & Features.Load) != 0,
             UsesUpdates = (features & Features.Update) != 0, OmitsValues = (features & Features.OmittedValue) != 0,
+            UsesIndexes = (features & Features.Index) != 0,
         };
         return null;
     }
@@ -153,6 +154,7 @@ public static class CommandValidator
     private static void Inspect(Transaction transaction, ref SortedSet<LeaseId>? leases, ref Features features)
     {
         if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
+        if (transaction.Compares.Any(compare => compare.HasIndexUnchanged)) features |= Features.Index;
         if (transaction.Compares.Any(compare => compare.HasInteger)) features |= Features.Update;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {

@@ -63,7 +63,8 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             Invariant.That(!command.Malformed, "the command can be read");
             // The commands of a batch are applied in order, so all commands after a blocked one must wait too.
             if (result.Status == CommandStatus.KeyLocked) result = result with { IsFirstLocked = false };
-            else result = command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command);
+            else if (result.Status != CommandStatus.NeedsCoordinator)
+                result = command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command);
             Answer(command, result, results);
         }
     }

@@ -6,7 +6,8 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// Commands that have passed validation and may be proposed. Only <see cref="CommandValidator"/> creates them.
+/// Commands that have passed validation and may be proposed. Only <see cref="CommandValidator"/> creates them from
+/// a caller's bytes.
 /// </summary>
 public readonly record struct ValidatedCommands
 {
@@ -14,7 +15,7 @@ public readonly record struct ValidatedCommands
         (Bytes, Route, Session, Count) = (bytes, route, session, count);
 
     /// <summary>A serialized <c>kvstore.statemachine.RangeCommands</c>. The buffer must not be modified.</summary>
-    public ReadOnlyMemory<byte> Bytes { get; internal init; }
+    public ReadOnlyMemory<byte> Bytes { get; }
     public RangeRoute Route { get; }
     /// <summary>The client session, or none if the commands do not belong to one.</summary>
     public SessionId Session { get; }

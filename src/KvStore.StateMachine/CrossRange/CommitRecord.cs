@@ -24,31 +24,23 @@ internal sealed class CommitRecord(CommitState state)
     /// </summary>
     public ReadOnlyMemory<byte> FirstKey => state.FirstKey.Memory;
 
-    /// <summary>The groups other than the coordinator.</summary>
-    public IEnumerable<GroupId> Participants => state.Participants.Select(other => new GroupId(other.Group));
+    /// <summary>The commands that make the parts other than the coordinator's own apply their writes.</summary>
+    public IEnumerable<(GroupId Group, GroupCommand Command)> Finishes =>
+        state.Participants.Select(other => (new GroupId(other.Group), new GroupCommand { FinishPart = Finish(other) }));
 
     /// <summary>
-    /// Whether the commit includes the part (the group's portion of the transaction) that the given group prepared. The
-    /// ticket identifies the log entry that prepared the part.
+    /// Returns the command that commits a part, or null if the commit does not include that part. The ticket identifies
+    /// the log entry that prepared the part.
     /// </summary>
-    public bool Names(GroupId group, TicketRecord? ticket) =>
-        state.Participants.Any(other => other.Group == group.Value && other.Ticket.Equals(ticket));
-
-    /// <summary>
-    /// Builds the command that makes one of the <see cref="Participants"/> apply its prepared writes.
-    /// </summary>
-    public GroupCommand Finish(GroupId group)
-    {
-        var participant = state.Participants.First(other => other.Group == group.Value);
-        return new GroupCommand
-        {
-            FinishPart = new FinishPart
-            {
-                Attempt = state.Attempt, Ticket = participant.Ticket, Commit = true, Path = state.Path,
-                UnixSecond = state.UnixSecond, IsLong = participant.IsLong,
-            },
-        };
-    }
+    public FinishPart? FindFinish(GroupId group, KeyspaceId index, TicketRecord? ticket) => state.Participants
+        .Where(other => other.Group == group.Value && other.IndexId == index.Value && other.Ticket.Equals(ticket))
+        .Select(Finish).FirstOrDefault();
 
     public CommitState Capture() => state;
+
+    private FinishPart Finish(Participant participant) => new()
+    {
+        Attempt = (Id with { Index = new KeyspaceId(participant.IndexId) }).ToRecord(), Ticket = participant.Ticket,
+        Commit = true, Path = state.Path, UnixSecond = state.UnixSecond, IsLong = participant.IsLong,
+    };
 }

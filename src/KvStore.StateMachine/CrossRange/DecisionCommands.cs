@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
@@ -36,7 +37,10 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         var own = parts.Find(id);
         var result = command.Abandon ? Aborted : DecideOnce(command, own);
         if (own is not null) parts.Release(own);
-        return commits.Find(id) is { } record ? result with { CommitSecond = record.Second } : result;
+
+        // A result in the form of another command needs its number, so that coordinator looks up the commit record.
+        return command.AnswerAs == 0 && commits.Find(id) is { } record
+            ? result with { CommitSecond = record.Second } : result;
     }
 
     private CommandResult DecideOnce(DecideTransaction command, PreparedTransaction? own)
@@ -66,10 +70,13 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         if (command.Fence is { } fence && fences.Check(range, fence.Lock, fence.Token) is { } refused) return refused;
         if (own is null || !own.Ticket.Equals(command.Ticket) || !HoldsAllLocks(own.Id)) return Aborted;
         var response = command.Writes ? Commit(command, own) : command.Response.ToByteArray();
-        return new CommandResult((CommandStatus)command.Status, range.Revision, command.Succeeded)
+        var result = new CommandResult((CommandStatus)command.Status, range.Revision, command.Succeeded)
         {
             Response = response,
         };
+        return command.AnswerAs == 0 || result.Status != CommandStatus.Ok ? result
+            : EquivalentTransaction.ResultOf(
+                (CommandKind)command.AnswerAs, result, range, own.Locks.FirstKey.Span, entry.Now);
     }
 
     /// <summary>Whether all participants are certain to still hold their key locks for the attempt.</summary>
@@ -102,20 +109,17 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
 
     private CommandResult Resolve(ResolvePart command)
     {
-        var id = AttemptId.From(command.Attempt);
-        var group = new GroupId(command.Group);
-        var record = commits.Find(id);
-        var isCommitted = record is not null && record.Names(group, command.Ticket);
+        var part = AttemptId.From(command.Attempt);
+        var (id, record) = (part.Whole, commits.Find(part.Whole));
+        var commit = record?.FindFinish(new GroupId(command.Group), part.Index, command.Ticket);
         // Raise the abort floor only for an attempt from a term that this group has reached. After a recovery from
         // quorum loss, a participant may ask about a later term that this group has lost. A floor in that term would
         // abort every transaction until the group's term had caught up.
         if (record is null && id.Term <= entry.Term.Value) commits.RaiseFloor(id);
-        var finish = isCommitted
-            ? record!.Finish(group).FinishPart
-            : new FinishPart { Attempt = command.Attempt, Ticket = command.Ticket };
+        var finish = commit ?? new FinishPart { Attempt = command.Attempt, Ticket = command.Ticket };
         return new CommandResult(CommandStatus.Ok, default)
         {
-            IsCommitted = isCommitted, Response = finish.ToByteArray(),
+            IsCommitted = commit is not null, Response = finish.ToByteArray(),
         };
     }
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
@@ -8,7 +9,7 @@ namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
 internal sealed class GroupTransactionExecutor(RangeTable ranges, PreparedTransactionTable parts,
-    ParticipantExecutor runner)
+    ParticipantExecutor runner, EntryWriter entries)
 {
     /// <summary>
     /// Executes the transaction. The caller has checked that no prepared part holds a conflicting key lock.
@@ -26,6 +27,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PreparedTransa
         var path = ConditionResults.PathOf(transaction, truths);
         var run = runner.Try(shares, path, holder: null);
         var response = ResultMerger.Merge(plan, path, [run], keysVisited);
+        entries.WriteAll(keyspace, run.IndexChanges, transaction.IndexRepair);
         if (!run.Writes) return response;
         Write(shares, run.Path, KeyLocks.Of(keyspace, transaction));
         ParticipantExecutor.FillRevisions(response, shares);

@@ -27,7 +27,7 @@ internal sealed class KeyLocks
 
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {
-        var locks = Of(new KeyspaceId(part.KeyspaceId), shares);
+        var locks = Of(new KeyspaceId(part.KeyspaceId), shares, part.IndexChanges);
         // Lock all keys of a reservation exclusively, even those that are only read. If two transactions could reserve
         // the same key in shared mode, they would deadlock when both tried to write it at commit.
         return part.Kind == PartKind.Reservation ? locks.AsExclusive() : locks;
@@ -50,10 +50,12 @@ internal sealed class KeyLocks
     public bool ConflictsWith(KeyLocks other) =>
         Keyspace == other.Keyspace && (Exclusive.Overlaps(other.All) || All.Overlaps(other.Exclusive));
 
-    private static KeyLocks Of(KeyspaceId keyspace, IEnumerable<Transaction> transactions)
+    private static KeyLocks Of(KeyspaceId keyspace, IEnumerable<Transaction> transactions,
+        IndexChanges? changes = null)
     {
         KeyIntervalSet.Builder all = new(), exclusive = new();
-        foreach (var use in transactions.SelectMany(AccessedKeys.AllOf))
+        var entries = changes?.Entries.Select(change => new AccessedKeys(change.Key, End: null, Writes: true)) ?? [];
+        foreach (var use in transactions.SelectMany(AccessedKeys.AllOf).Concat(entries))
         {
             Add(all, use.Key, use.End);
             if (use.Writes) Add(exclusive, use.Key, use.End);

@@ -3,6 +3,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -15,7 +16,7 @@ namespace KvStore.StateMachine.CrossRange;
 /// </summary>
 internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransactionTable parts,
     ParticipantExecutor runner, RangeCommandsApplier writes,
-    ExpiryCommands expiry, LeaseCommands leases, EntryContext entry)
+    ExpiryCommands expiry, LeaseCommands leases, EntryWriter entries, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
 
@@ -47,7 +48,8 @@ internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransaction
         {
             // Treat the command as a duplicate only if its operations match too. A coordinator that has lost its log in
             // a recovery can reuse the attempt id of a transaction that is still prepared here.
-            var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
+            var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares)
+                && Equals(earlier.Command.IndexChanges, command.IndexChanges);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }
         // Refuse to prepare new transactions on a range that is waiting to be closed for a split, move or merge.
@@ -77,6 +79,11 @@ internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransaction
             result.Revisions.AddRange(shares.Select(share => share.Range.Revision.Value));
             return Answer(result);
         }
+        if (command.IndexChanges is { } changes)
+        {
+            result.EntryCheck = entries.Check(shares, changes);
+            return Answer(result);
+        }
         var truths = command.Truths.ToByteArray();
         result.KeysVisited = runner.EvaluateConditions(shares, ref truths);
         result.Truths = UnsafeByteOperations.UnsafeWrap(truths);
@@ -104,7 +111,8 @@ internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransaction
         // delayed duplicate of Prepare may have prepared the same attempt again with a different ticket, and that
         // second part can only be aborted.
         if ((command.Commit || command.Ticket is not null) && !part.Ticket.Equals(command.Ticket)) return Done;
-        if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
+        if (command.Commit && part.Command.IndexChanges is { } changes) entries.Commit(changes, command.UnixSecond);
+        else if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
         parts.Release(part);
         return Done with { HasChanged = true };
     }

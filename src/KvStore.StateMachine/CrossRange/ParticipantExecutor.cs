@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -86,6 +87,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
         var named = new List<ulong>();
         var leaseBytes = 0L;
         var evaluator = entry.CreateEvaluator();
+        var planner = shares is [var (first, whole), ..] ? IndexPlanner.For(entry, first, whole) : null;
         foreach (var (range, share) in shares)
         {
             var staged = new StagedWrites();
@@ -98,6 +100,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
             {
                 result.Responses.Add(run.Execute(share, path));
                 entry.Keyspaces.RequireRoom(range, staged);
+                planner?.Plan(range, share, staged, result.Responses[^1]);
             }
             catch (TransactionRefusedException e)
             {
@@ -113,6 +116,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
         // The size is limited because the result is sent to the coordinator in one message.
         if (result.Responses.Sum(response => (long)response.CalculateSize()) > TransactionLimits.ResponseBytesMax)
             Refuse(result, TransactionExecutor.TooLarge(), uint.MaxValue);
+        if (result.Refusal is null && planner is not null) result.IndexChanges.AddRange(planner.ToMessages());
         if (result.Refusal is not null) result.Responses.Clear();
         else if (holder is not null) parts.Reserve(holder, named, leaseBytes);
         return result;

@@ -18,7 +18,10 @@ internal sealed class ParticipantPlan
     public ParticipantPlan(Transaction transaction, IReadOnlyList<RangeDescriptor> ranges)
     {
         Ranges = ranges;
-        Shares = [.. ranges.Select(range => new TransactionSplitter(range).Cut(transaction))];
+        Shares = [.. ranges.Select(range => new TransactionSplitter(range)
+        {
+            AllowsQueries = !transaction.AcrossRanges && CrossRangeAccessCheck.LiesIn(transaction, range),
+        }.Cut(transaction))];
         var uses = Shares.SelectMany(AccessedKeys.AllOf).ToList();
         Leases = LeasesOf(uses);
         IsLong = uses.Exists(use => use.End is not null);

@@ -30,6 +30,14 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     /// </summary>
     private TransactionPath Path => ConditionResults.PathOf(plan.Transaction, _truths.Span);
 
+    /// <summary>Whether the conditions of the outermost transaction hold, except for those on indexes.</summary>
+    public bool Succeeds => Path.Succeeded;
+
+    /// <summary>The entries that the groups have derived. All parts must have been run on the final branches.</summary>
+    public IEnumerable<IndexChanges> IndexChanges => Enumerable.Range(0, _prepared.Length)
+        .Where(part => ResultOf(part).Run is { IndexChanges.Count: > 0 })
+        .SelectMany(part => RunOn(part, TransactionPathEncoding.Encode(Path))?.IndexChanges ?? []);
+
     /// <summary>
     /// Whether the result of a Decide command shows that writes were committed. The coordinator then keeps a commit
     /// record until ForgetCommits removes it. A read-only transaction leaves no record, because its participants only

@@ -20,6 +20,9 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
     private readonly ByteString _start = UnsafeByteOperations.UnsafeWrap(range.Start);
     private readonly ByteString _end = UnsafeByteOperations.UnsafeWrap(range.End);
 
+    /// <summary>Whether filtered and sorted gets are allowed, because the transaction lies in this range.</summary>
+    public bool AllowsQueries { get; init; }
+
     /// <exception cref="TransactionRefusedException">An `unchanged_since` interval extends beyond the
     /// range.</exception>
     public Transaction Cut(Transaction transaction) => new()
@@ -27,6 +30,7 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
         Compares = { transaction.Compares.Select(Cut) },
         Success = { transaction.Success.Select(Cut) },
         Failure = { transaction.Failure.Select(Cut) },
+        IndexRepair = transaction.IndexRepair,
     };
 
     private Compare Cut(Compare compare)
@@ -48,7 +52,7 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
     private TransactionOperation Cut(TransactionOperation operation)
     {
         if (AccessedKeys.Of(operation) is not { } use) return new() { Transaction = Cut(operation.Transaction) };
-        if (operation.Get is { } selected && FilteredGet.Is(selected))
+        if (operation.Get is { } selected && FilteredGet.Is(selected) && !AllowsQueries)
             throw TransactionRefusedException.Invalid(new(RefusalCode.QueryAcrossRanges));
         if (operation.Put?.Update?.NumberedPut is { } numbered && Clip(AccessedKeys.Of(numbered)) is not null)
             return operation;

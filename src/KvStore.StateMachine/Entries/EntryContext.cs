@@ -33,6 +33,12 @@ internal sealed class EntryContext
     /// <summary>The bytes that the entry's atomic updates have processed so far.</summary>
     public long UpdateBytes { get; set; }
 
+    /// <summary>The bytes of indexed records that the entry's commands have examined so far.</summary>
+    public long IndexedBytes { get; set; }
+
+    /// <summary>The indexes that the entry's writes maintain.</summary>
+    public Indexes.IndexTable Indexes { get; } = new();
+
     /// <summary>The quotas under which the entry's writes are applied.</summary>
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
@@ -58,7 +64,7 @@ internal sealed class EntryContext
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion, uint valueBytesMax)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
-        (ClusterVersion, ValueBytesMax, UpdateBytes) = (clusterVersion, valueBytesMax, 0);
+        (ClusterVersion, ValueBytesMax, UpdateBytes, IndexedBytes) = (clusterVersion, valueBytesMax, 0, 0);
         VersionOverflow = ClusterFeature.SaturatingVersions.IsEnabledAt(clusterVersion)
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }

@@ -16,11 +16,11 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
 
     /// <summary>
     /// Deletes expired keys, starting with the range that has the earliest deadline. Each range gains at most one
-    /// revision. Locked keys are skipped.
+    /// revision. Locked keys and indexed records are skipped.
     /// </summary>
     public CommandResult Expire(ExpireKeys command, ulong now)
     {
-        foreach (var owned in ranges.All) schedule.DeferLockedKeys(owned, now);
+        foreach (var owned in ranges.All) schedule.SetAsideKeys(owned, now);
         var deleted = 0U;
         while (deleted < command.KeysMax && NextDue(now) is { } range)
             deleted += DeleteDue(range, command.KeysMax - deleted, now);
@@ -46,7 +46,7 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
         {
             Invariant.That(records.Delete(range, range.Expiries.NextKey.Span, revision, deleted),
                 "a key in the expiry index exists");
-            schedule.DeferLockedKeys(range, now);
+            schedule.SetAsideKeys(range, now);
         }
         range.Advance(revision);
         range.Publish();

@@ -14,6 +14,9 @@ internal sealed class ExpiryIndex
     /// Expired keys that are locked. They are set aside so that the leader does not propose their expiry in a loop.
     /// </summary>
     private readonly SortedSet<Item> _deferred = new(new ByDeadline());
+    /// <summary>Expired keys that are records of an index. They are set aside for the leader to delete.</summary>
+    private readonly SortedSet<Item> _indexed = new(new ByDeadline());
+
     /// <summary>Holds the key of a lookup, so that a removal allocates nothing.</summary>
     private byte[] _lookupKey = [];
 
@@ -23,10 +26,14 @@ internal sealed class ExpiryIndex
         foreach (var (key, deadline) in keys) _items.Add(new Item(deadline, key));
     }
 
-    public int Count => _items.Count + _deferred.Count;
+    public int Count => _items.Count + _deferred.Count + _indexed.Count;
+
+    public bool HasIndexedKeysDue => _indexed.Count > 0;
+
+    public IEnumerable<ReadOnlyMemory<byte>> IndexedKeysDue => _indexed.Select(item => item.Key);
 
     /// <summary>
-    /// The earliest key deadline, ignoring expired keys that were set aside because they are locked.
+    /// The earliest key deadline, ignoring expired keys that were set aside because they are locked or indexed.
     /// <see cref="KeyTtl.Never"/> if there is none.
     /// </summary>
     public ulong NextDeadline => _items.Count == 0 ? KeyTtl.Never : _items.Min.Deadline;
@@ -42,7 +49,7 @@ internal sealed class ExpiryIndex
         if (_lookupKey.Length < key.Length) _lookupKey = new byte[2 * key.Length];
         key.CopyTo(_lookupKey);
         var item = new Item(deadline, _lookupKey.AsMemory(0, key.Length));
-        Invariant.That(_items.Remove(item) || _deferred.Remove(item),
+        Invariant.That(_items.Remove(item) || _deferred.Remove(item) || _indexed.Remove(item),
             "every key with a deadline is in the expiry index");
     }
 
@@ -50,6 +57,7 @@ internal sealed class ExpiryIndex
     {
         _items.Clear();
         _deferred.Clear();
+        _indexed.Clear();
     }
 
     /// <summary>Removes the keys outside the part of the range that stays in this group after a split.</summary>
@@ -57,14 +65,20 @@ internal sealed class ExpiryIndex
     {
         _items.RemoveWhere(item => !kept.Contains(item.Key.Span));
         _deferred.RemoveWhere(item => !kept.Contains(item.Key.Span));
+        _indexed.RemoveWhere(item => !kept.Contains(item.Key.Span));
     }
 
     /// <summary>Sets <see cref="NextKey"/> aside until <see cref="Resume"/> finds it unlocked.</summary>
-    public void DeferNext()
+    public void DeferNext() => MoveNextTo(_deferred);
+
+    /// <summary>Adds <see cref="NextKey"/> to <see cref="IndexedKeysDue"/>.</summary>
+    public void LeaveNextToLeader() => MoveNextTo(_indexed);
+
+    /// <summary>Returns <see cref="IndexedKeysDue"/> to the schedule, because they may no longer be indexed.</summary>
+    public void ResumeIndexed()
     {
-        var item = _items.Min;
-        _items.Remove(item);
-        _deferred.Add(item);
+        _items.UnionWith(_indexed);
+        _indexed.Clear();
     }
 
     /// <returns>Whether keys are still deferred.</returns>
@@ -76,6 +90,13 @@ internal sealed class ExpiryIndex
             _items.Add(item);
         }
         return _deferred.Count > 0;
+    }
+
+    private void MoveNextTo(SortedSet<Item> aside)
+    {
+        var item = _items.Min;
+        _items.Remove(item);
+        aside.Add(item);
     }
 
     private readonly record struct Item(ulong Deadline, ReadOnlyMemory<byte> Key);

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.Expiry;
@@ -10,15 +11,17 @@ internal sealed class ExpirySchedule
 {
     private readonly RangeTable _ranges;
     private readonly PreparedTransactionTable _parts;
+    private readonly IndexTable _indexes;
+    private volatile bool _hasIndexedKeysDue;
     private bool _hasDeferredKeys;
     private ulong _nextDeadline;
     private long _keysAdded;
     private long _count;
     private bool _hasChanged = true;
 
-    public ExpirySchedule(RangeTable ranges, PreparedTransactionTable parts)
+    public ExpirySchedule(RangeTable ranges, PreparedTransactionTable parts, IndexTable indexes)
     {
-        (_ranges, _parts) = (ranges, parts);
+        (_ranges, _parts, _indexes) = (ranges, parts, indexes);
         Publish();
     }
 
@@ -34,6 +37,9 @@ internal sealed class ExpirySchedule
     /// <summary>The number of keys with a TTL as of the last entry. Thread-safe.</summary>
     public long Count => Volatile.Read(ref _count);
 
+    /// <summary>Whether indexed records wait for the leader to delete them. Thread-safe.</summary>
+    public bool HasIndexedKeysDue => _hasIndexedKeysDue;
+
     /// <summary>Records that a key's deadline has changed. A deadline of 0 means that there is none.</summary>
     public void Move(HostedRange range, ReadOnlySpan<byte> key, ulong before, ulong after)
     {
@@ -44,18 +50,26 @@ internal sealed class ExpirySchedule
     }
 
     /// <summary>
-    /// Sets aside the range's earliest expired keys as long as they are locked. The set of deferred keys is not
-    /// replicated: a restarted replica finds the same keys locked, and so deletes the same keys as the other replicas.
+    /// Sets aside the range's earliest expired keys as long as they are indexed or locked. These sets are not
+    /// replicated: a restarted replica sets the same keys aside, and so deletes the same keys as the other replicas.
     /// </summary>
-    public void DeferLockedKeys(HostedRange range, ulong now)
+    public void SetAsideKeys(HostedRange range, ulong now)
     {
-        var index = range.Expiries;
-        while (index.NextDeadline is not KeyTtl.Never and var deadline && deadline <= now
-            && _parts.IsLocked(range.Descriptor.Keyspace, index.NextKey.Span))
+        var (index, keyspace) = (range.Expiries, range.Descriptor.Keyspace);
+        while (index.NextDeadline is not KeyTtl.Never and var deadline && deadline <= now)
         {
-            index.DeferNext();
+            if (_indexes.Covers(keyspace, index.NextKey.Span)) index.LeaveNextToLeader();
+            else if (_parts.IsLocked(keyspace, index.NextKey.Span)) index.DeferNext();
+            else break;
             _hasDeferredKeys = _hasChanged = true;
         }
+    }
+
+    /// <summary>Called when the group's indexes have changed.</summary>
+    public void ResumeIndexedKeys()
+    {
+        foreach (var range in _ranges.All) range.Expiries.ResumeIndexed();
+        _hasChanged = true;
     }
 
     /// <summary>
@@ -85,6 +99,7 @@ internal sealed class ExpirySchedule
     {
         if (!_hasChanged) return;
         _hasChanged = false;
+        _hasIndexedKeysDue = !_indexes.IsEmpty && _ranges.All.Any(range => range.Expiries.HasIndexedKeysDue);
         Volatile.Write(ref _count, _ranges.CountExpiring());
         Volatile.Write(ref _nextDeadline, _ranges.NextToExpire()?.Expiries.NextDeadline ?? KeyTtl.Never);
     }

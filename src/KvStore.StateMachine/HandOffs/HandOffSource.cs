@@ -124,6 +124,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         // The target's leader also copies the quota from the cluster map, but the range may open before it does.
         if (ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion))
             state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);
+        state.Indexes = entry.Indexes.Find(range.Descriptor.Keyspace);
         if (outgoing.HandOff.Kept is null) (state.Keys, state.Bytes) = (range.Store.Keys, range.Store.Bytes);
         return state;
     }

@@ -135,6 +135,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         range.StartAbove(revisionFloor);
         var properties = RangeProperties.Import(closed, range.Store, sessionFloor);
         if (closed.Quota is { } quota) entry.Keyspaces.Adopt(quota, hash);
+        if (closed.Indexes is { } indexes) entry.Indexes.Adopt(indexes, hash);
         sessions.Import(closed.Sessions, range.Descriptor.Id);
         AttachOrDelete(range, staging.Leases);
         hash.Change(StateChangeKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value,
@@ -208,7 +209,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
 
     /// <summary>
     /// Attaches each staged key to its lease, or deletes the key if the lease has expired or was revoked. The deletion
-    /// happens before any reader sees the range, because the revocation may already have been acknowledged.
+    /// happens before any reader sees the range, because the revocation may already have been acknowledged. Only an
+    /// indexed record stays until the leader deletes it with its entries.
     /// </summary>
     private void AttachOrDelete(HostedRange range, StagedLeases staged)
     {
@@ -217,6 +219,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         {
             // The keyspace is checked too, because an etcd client may have chosen the ended lease's id for a new lease.
             if (leases.IsUsableIn(lease, range.Descriptor.Keyspace)) leases.Attach(lease, key);
+            else if (entry.Indexes.Covers(key.Keyspace, key.Key.Span)) leases.AttachToEnded(lease, key);
             else ended.Add(key);
         }
         foreach (var keys in ended.Chunk(LeaseLimits.EndsPerEntryMax))

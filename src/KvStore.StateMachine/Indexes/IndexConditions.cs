@@ -16,7 +16,7 @@ internal static class IndexConditions
     /// <param name="revision">The revision at which that range was read.</param>
     public static Compare Unchanged(IndexDescriptor index, KeyBounds entries, Revision revision) => new()
     {
-        Key = index.Definition.Prefix is { IsEmpty: false } prefix ? prefix : ByteString.CopyFrom(0),
+        Key = KeyOf(index.Definition),
         IndexUnchanged = new IndexCondition
         {
             IndexId = index.Id.Value, Start = UnsafeByteOperations.UnsafeWrap(entries.Start),
@@ -38,4 +38,18 @@ internal static class IndexConditions
             return null;
         }
     }
+
+    /// <summary>
+    /// Whether the index belongs to the keyspace and the key by which the condition was authorized. Otherwise the
+    /// condition is false.
+    /// </summary>
+    public static bool Fits(Compare compare, IndexSchema index, KeyspaceId keyspace) =>
+        index.Definition.KeyspaceId == keyspace.Value && compare.Key == KeyOf(index.Definition);
+
+    /// <summary>Returns a condition on the same key that never holds.</summary>
+    public static Compare False(Compare compare) =>
+        new() { Key = compare.Key, Relation = CompareRelation.Less, Version = 0 };
+
+    private static ByteString KeyOf(IndexDefinition index) =>
+        index.Prefix.IsEmpty ? ByteString.CopyFrom(0) : index.Prefix;
 }

@@ -53,6 +53,10 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
     public Refusal? Derive(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, out List<byte[]> entryKeys) =>
         DeriveParsed(key, Parse(value), out entryKeys);
 
+    /// <summary>Returns the keys of a stored record's entries. A record that cannot be indexed has none.</summary>
+    public List<byte[]> EntriesOf(ReadOnlySpan<byte> key, JsonText document) =>
+        DeriveParsed(key, document, out var entryKeys) is null ? entryKeys : [];
+
     /// <inheritdoc cref="Derive"/>
     public Refusal? DeriveParsed(ReadOnlySpan<byte> key, JsonText? document, out List<byte[]> entryKeys)
     {

@@ -5,6 +5,7 @@ using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -14,12 +15,12 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Keyspaces;
 
 /// <summary>
-/// Applies the commands with which a data group creates or drops a keyspace, or changes its quota. Each command may be
-/// duplicated or delayed (docs/internals/keyspaces.md).
+/// Applies the commands with which a data group creates or drops a keyspace, or changes its quota or indexes. Each
+/// command may be duplicated or delayed (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
     PreparedTransactionTable parts, ExpirySchedule expiries, RangeCleanup release, HandOffCommands handOffs,
-    StateHasher hash)
+    IndexTable indexes, StateHasher hash)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);
@@ -48,6 +49,9 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
     }
 
     public CommandResult SetQuota(KeyspaceQuota quota) => Done with { HasChanged = table.Adopt(quota, hash) };
+
+    public CommandResult SetIndexes(MaintainedIndexes wanted) =>
+        Done with { HasChanged = !IsDropped(new KeyspaceId(wanted.KeyspaceId)) && indexes.Adopt(wanted, hash) };
 
     public CommandResult Drop(DropRanges command)
     {
@@ -84,6 +88,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         release.Release(Array.ConvertAll(owned, range => range.Descriptor));
         foreach (var lease in leases.All.Where(lease => lease.Keyspace == id).ToList()) leases.End(lease);
         ranges.Remove(owned);
+        indexes.Forget(id);
         expiries.RangesChanged();
     }
 }

@@ -312,6 +312,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         return keys;
     }
 
+    /// <summary>The keys that ended leases still have, in order of lease and key.</summary>
+    public IEnumerable<(LeaseId Lease, AttachedKey Key)> KeysOfEndedLeases =>
+        _collecting.SelectMany(id => _leases[id].Keys, (id, key) => (id, key));
+
     /// <summary>False if <see cref="KeysToDelete"/> would certainly find none.</summary>
     public bool IsCollecting => _collecting.Count > 0 && !_collectionAwaitsRelease;
 
@@ -336,6 +340,16 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     }
 
     // ---- attachments ----
+
+    /// <summary>Attaches a key to a lease that is no longer live, and that the table may have forgotten.</summary>
+    public void AttachToEnded(LeaseId id, AttachedKey key)
+    {
+        if (Find(id) is null) Insert(new Lease(id, 0, isOwn: id.Owner == group) { Phase = LeasePhase.Ending });
+        Pin(id);
+        if (_leases[id].Phase == LeasePhase.Pending) End(_leases[id]);
+        Attach(id, key);
+        Unpin(id);
+    }
 
     public void Attach(LeaseId id, AttachedKey key)
     {
@@ -466,6 +480,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         {
             ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0
                 ? new(_extendedTerm) : PendingLeaseWork.Empty.ExtendedIn,
+            HasEndedKeys = _collecting.Count > 0,
         };
     }
 }

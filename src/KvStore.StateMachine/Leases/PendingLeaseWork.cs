@@ -17,6 +17,9 @@ internal sealed record PendingLeaseWork(ulong NextDeadline, bool IsCollecting, I
     /// entry to extend them again.
     /// </summary>
     public Term ExtendedIn { get; init; } = new(ulong.MaxValue);
+
+    /// <summary>Whether ended leases have keys in this group, including keys that apply has skipped.</summary>
+    public bool HasEndedKeys { get; init; }
 }
 
 /// <summary>Expired or revoked leases to which the group <c>User</c> may still have keys attached.</summary>

@@ -139,6 +139,10 @@ public sealed class ClusterMap
     internal IReadOnlyList<IndexDescriptor> Indexes => field ??=
         [.. Keyspaces.Where(each => each.Id.IsIndex).Select(each => new IndexDescriptor(each, Recoveries.Count))];
 
+    /// <summary>The ranges that count towards the size of a keyspace: its own, and those of its indexes.</summary>
+    internal List<RangeDescriptor> RangesWithIndexes(KeyspaceId keyspace) =>
+        [.. Ranges.Where(range => (range.Keyspace.IsIndex ? Find(range.Keyspace)?.Owner : range.Keyspace) == keyspace)];
+
     internal IndexDescriptor? FindIndex(KeyspaceId id) => Indexes.FirstOrDefault(index => index.Id == id);
 
     /// <summary>Returns the newest index of this name. Older ones may still exist while they are dropped.</summary>

@@ -12,6 +12,17 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
     /// <summary>The ranges, in order of id.</summary>
     public IReadOnlyList<OwnedRange> All => field ??= [.. ranges.Values.OrderBy(r => r.Descriptor.Id)];
 
+    /// <summary>Whether the ranges cover all keys of a keyspace.</summary>
+    internal bool HasWhole(KeyspaceId keyspace) => Whole.Contains(keyspace);
+
+    /// <summary>Ranges do not overlap, so they cover their keyspace if every end is also a start.</summary>
+    private HashSet<KeyspaceId> Whole => field ??=
+    [
+        .. All.Select(range => range.Descriptor).GroupBy(range => range.Keyspace)
+            .Where(own => own.All(lower => own.Any(upper => upper.Start.Span.SequenceEqual(lower.End.Span))))
+            .Select(own => own.Key),
+    ];
+
     /// <summary>Whether a continuous backup has a retention hold on any of the ranges.</summary>
     internal bool IsHeld { get; } = ranges.Values.Any(range => range.Held.Floor is not null);
 }

@@ -268,4 +268,5 @@ internal enum RefusalCode
     IndexNotMaintained = 1128,
     InvalidIndexCondition = 1129,
     WriteToIndex = 1130,
+    EntriesElsewhere = 1131,
 }

@@ -121,6 +121,7 @@ internal static class RefusalMessages
         RefusalCode.IndexNotMaintained => "the group does not maintain index {0} yet, or no longer does",
         RefusalCode.InvalidIndexCondition =>
             "index_unchanged: pass the condition of a query unchanged, and not in a nested transaction",
+        RefusalCode.EntriesElsewhere => "the index entries are locked or lie in another group",
         RefusalCode.WriteToIndex => "range {0} stores the entries of an index, which clients cannot write",
         _ => LegacyRefusals.TemplateOf(code)
             ?? FormattableString.Invariant($"the command was refused with code {(int)code}; upgrade this node"),

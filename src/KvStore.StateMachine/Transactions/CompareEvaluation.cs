@@ -28,6 +28,8 @@ internal sealed class CompareEvaluation(TransactionReads reads, EntryContext ent
 
     private bool Holds(Compare compare)
     {
+        // A condition on an index is evaluated where its entries are, and is replaced if it is false.
+        if (compare.HasIndexUnchanged) return true;
         if (compare.HasUnchangedSince)
             return compare.HasEnd
                 ? reads.IsUnchanged(compare.Key.Memory, compare.End.Memory, new Revision(compare.UnchangedSince))
@@ -81,6 +83,7 @@ internal sealed class CompareEvaluation(TransactionReads reads, EntryContext ent
         Compare.TargetOneofCase.ModRevision =>
             IsIn(compare.Relation, state.Modified.Value.CompareTo(compare.ModRevision)),
         Compare.TargetOneofCase.Lease => IsIn(compare.Relation, state.Lease.CompareTo(compare.Lease)),
+        Compare.TargetOneofCase.Expired => state.Deadline != 0 && state.Deadline <= entry.Now,
         _ => Exists(state) == compare.Exists,
     };
 

@@ -13,7 +13,9 @@ internal readonly record struct StagedWrite(ReadOnlyMemory<byte> Key, StagedPut?
     public bool Deletes => Put is null;
 }
 
-internal sealed record StagedPut(KeyValue Value);
+/// <param name="Value">The record.</param>
+/// <param name="Version">The version that the put gives its key, or 0 to increment the version as usual.</param>
+internal sealed record StagedPut(KeyValue Value, ulong Version = 0);
 
 /// <summary>
 /// The buffered writes of a transaction. They are kept in execution order for writing the records, and by key for the
@@ -109,10 +111,10 @@ internal sealed class StagedWrites
         {
             if (i % RangeStore.TouchedMax == 0 && _inOrder.Count > RangeStore.TouchedMax) Prefetch(range.Store, i);
             var write = _inOrder[i];
-            if (write.Put is not { Value: var put })
+            if (write.Put is not { Value: var put, Version: var version })
                 Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, sub),
                     "a key that the transaction found can be deleted");
-            else records.Put(range, write.Key.Span, put.Value.Span, revision, sub, put.Lease, deadline: put.Deadline);
+            else records.Put(range, write.Key.Span, put.Value.Span, revision, sub, put.Lease, version, put.Deadline);
         }
         return sub;
     }

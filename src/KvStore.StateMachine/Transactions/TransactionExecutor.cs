@@ -3,6 +3,7 @@ using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -15,7 +16,7 @@ namespace KvStore.StateMachine.Transactions;
 /// revision, with sub-revisions counting from 0. If the transaction writes nothing, the revision does not change.
 /// </summary>
 internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, PreparedTransactionTable parts,
-    GroupTransactionExecutor acrossRanges, EntryContext entry)
+    GroupTransactionExecutor acrossRanges, EntryWriter entries, EntryContext entry)
 {
     public CommandResult Execute(HostedRange range, scoped in CommandView command)
     {
@@ -39,6 +40,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                     return CommandResult.LockedBy(blocker.Number);
                 parts.ReleaseReservation(transaction.Reservation);
             }
+            entries.EvaluateConditions(keyspace, transaction);
             var response = transaction.AcrossRanges && !CrossRangeAccessCheck.LiesIn(transaction, range.Descriptor)
                 ? acrossRanges.Execute(keyspace, transaction)
                 : ExecuteInRange(range, transaction, ResponseBytesMaxOf(range, command));
@@ -70,6 +72,11 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         var staged = new StagedWrites();
         var response = Run(range, transaction, staged, bytesMax);
         entry.Keyspaces.RequireRoom(range, staged);
+        if (IndexPlanner.For(entry, range, transaction) is { } planner)
+        {
+            planner.Plan(range, transaction, staged, response);
+            entries.WriteAll(range.Descriptor.Keyspace, planner.ToMessages(), transaction.IndexRepair);
+        }
         staged.WriteTo(range, records);
         return response;
     }

@@ -62,10 +62,12 @@ internal static class TransactionFields
     };
 
     /// <summary>
-    /// Whether the field is `across_ranges`, `reservation` or `turn`, which only the outermost transaction may set.
+    /// Whether the field is `across_ranges`, `reservation`, `turn` or `index_unchanged`, which only the outermost
+    /// transaction may set.
     /// </summary>
     private static bool IsKnownAtTop(Message message, uint tag) =>
-        message == Message.Transaction && tag is (8 << 3 | V) or (9 << 3 | B) or (10 << 3 | V);
+        (message, tag) is (Message.Transaction, (8 << 3 | V) or (9 << 3 | B) or (10 << 3 | V))
+            or (Message.Compare, 20 << 3 | B);
 
     private static string Name(Message message) => message switch
     {

@@ -3,6 +3,7 @@ using KvStore.Shared.Updates;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -83,6 +84,8 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid(new(RefusalCode.ExistsWithRelation));
         if (compare.HasUnchangedSince && compare.Relation != CompareRelation.Equal)
             throw TransactionRefusedException.Invalid(new(RefusalCode.UnchangedSinceWithRelation));
+        if (compare.HasIndexUnchanged && IndexConditions.Of(compare) is null)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.InvalidIndexCondition));
         if (compare.TargetCase == Compare.TargetOneofCase.Value) CheckValueLength(compare.Value.Length);
     }
 

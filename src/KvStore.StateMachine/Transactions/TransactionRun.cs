@@ -149,7 +149,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             new StagedWrite(put.Key.Memory,
                 new StagedPut(
                     new KeyValue(put.Key.Memory, value, exists ? before.Create : _revision, _revision,
-                        before.NextVersion(entry.VersionOverflow), lease, Deleted: false) { Deadline = deadline })));
+                        before.NextVersion(entry.VersionOverflow), lease, Deleted: false) { Deadline = deadline },
+                    put.Version)));
         return new TransactionPutResult
         {
             Previous = exists && put.ReturnPrevious ? ToProto(previous, keysOnly: false) : null,

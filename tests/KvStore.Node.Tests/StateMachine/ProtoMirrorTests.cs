@@ -27,7 +27,7 @@ public sealed class ProtoMirrorTests
 
     /// <summary>The logged fields that validation refuses in a client's request.</summary>
     private static readonly (string, string)[] SetByNodes =
-        [("Transaction", "index_repair"), ("TransactionPut", "version")];
+        [("Transaction", "index_repair"), ("TransactionPut", "version"), ("Compare", "expired")];
 
     public static TheoryData<string> Messages() => [.. Counterparts.Keys];
 

@@ -27,7 +27,7 @@ public sealed class TwoPhaseCommitTests : IDisposable
         Assert.True(TransactionAttempt.HasCommitRecord(attempt.Decide()));
         Assert.Equal(("1", null), (_set.Get("a"), _set.Get("z")));
         RestartAll();
-        Assert.Equal([new GroupId(2)], _set[1].Machine.Commits.All.Single().Participants);
+        Assert.Equal(new GroupId(2), _set[1].Machine.Commits.All.Single().Finishes.Single().Group);
         Assert.True(attempt.Resolve(2));
         Assert.Equal("1", _set.Get("z"));
         Assert.Null(_set[2].Machine.Parts.Open);

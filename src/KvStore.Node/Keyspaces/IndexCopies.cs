@@ -1,0 +1,45 @@
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>Compares the indexes that a group maintains with those of the cluster map.</summary>
+internal static class IndexCopies
+{
+    /// <summary>
+    /// Returns the indexes that the group must adopt, for each keyspace in which it has others. The sets are compared,
+    /// and not their epochs, because a recovery from quorum loss may have removed an index from the map.
+    /// </summary>
+    public static IEnumerable<MaintainedIndexes> Outdated(ClusterMap map, GroupId group, GroupStateMachine machine)
+    {
+        if (map.Indexes.Count == 0 && machine.Indexes.IsEmpty) yield break;
+        var keyspaces = machine.Owned.All.Select(range => range.Descriptor.Keyspace)
+            .Union(machine.Indexes.All.Select(known => new KeyspaceId(known.KeyspaceId)));
+        foreach (var keyspace in keyspaces)
+        {
+            var wanted = map.Indexes
+                .Where(index => index.Definition.KeyspaceId == keyspace.Value && index.IsMaintained).ToList();
+            if (machine.Indexes.Find(keyspace)?.Epoch >= map.Revision
+                || wanted.Select(index => index.Id).SequenceEqual(machine.Indexes.Of(keyspace).Select(each => each.Id)))
+                continue;
+
+            // Wait until the group has created the range of a new index, so that no write has to wait for it.
+            if (wanted.Exists(index => index.State != IndexState.Dropping
+                && map.Resolve(index.Id, default) is { Epoch: KeyspaceChanges.FirstEpoch } first && first.Group == group
+                && machine.Owned.Find(first.Id) is null))
+                continue;
+            yield return new MaintainedIndexes
+            {
+                KeyspaceId = keyspace.Value, Epoch = map.Revision,
+                Indexes =
+                {
+                    wanted.Select(index =>
+                        new MaintainedIndex { IndexId = index.Id.Value, Definition = index.Definition }),
+                },
+            };
+        }
+    }
+}

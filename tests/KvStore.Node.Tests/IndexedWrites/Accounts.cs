@@ -1,0 +1,32 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Node.Tests.StateMachine.GroupHarness;
+
+namespace KvStore.Node.Tests.IndexedWrites;
+
+/// <summary>Records under "acct/" with a unique address and an array of tags.</summary>
+internal static class Accounts
+{
+    public static IndexDefinition ByEmail => Index("email", new IndexField { Pointer = "/email", Lowercase = true });
+
+    public static IndexDefinition ByTag =>
+        new(Index("tag", new IndexField { Pointer = "/tags", Each = true })) { Unique = false };
+
+    public static IndexDefinition Index(string name, params IndexField[] fields) => new()
+    {
+        KeyspaceId = KeyspaceId.Default.Value, Prefix = Bytes("acct/"), Name = name, Unique = true, Fields = { fields },
+    };
+
+    public static string User(string email, params IEnumerable<string> tags) =>
+        $$"""{"email":"{{email}}","tags":[{{string.Join(',', tags.Select(tag => $"\"{tag}\""))}}]}""";
+
+    public static TransactionOperation Merge(string key, string patch) =>
+        new() { Put = new() { Key = Bytes(key), Update = new() { JsonMergePatch = Bytes(patch) } } };
+
+    public static NodeError ErrorOf(CommandResult result)
+    {
+        Assert.NotEqual(CommandStatus.Ok, result.Status);
+        return NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "");
+    }
+}

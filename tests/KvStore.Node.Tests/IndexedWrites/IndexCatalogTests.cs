@@ -1,0 +1,66 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
+using static KvStore.Node.Tests.IndexedWrites.Accounts;
+using static KvStore.Node.Tests.StateMachine.GroupHarness;
+
+namespace KvStore.Node.Tests.IndexedWrites;
+
+public sealed class IndexCatalogTests
+{
+    private ClusterMap _map = new(new byte[32], revision: 1, clusterVersion: 6, nodes: [], groups: [],
+        [new RangeDescriptor(new RangeId(1), Epoch: 1, new Raft.GroupId(2), KeyspaceId.Default, default, default)],
+        [new KeyspaceDescriptor(KeyspaceId.Default, "default", Colocation.ByPrefix)]);
+
+    private MapChange Apply(ChangeClusterMap command)
+    {
+        var change = ClusterMapChanges.Apply(_map, command);
+        _map = ClusterMapCodec.FromRecord(ClusterMapCodec.ToRecord(change.Map ?? _map));
+        return change;
+    }
+
+    private MapChange Create(IndexDefinition definition, ulong replaces = 0) =>
+        Apply(new() { CreateIndex = new() { Definition = definition, Replaces = replaces } });
+
+    [Fact]
+    public void The_same_definition_changes_nothing_and_another_one_is_refused()
+    {
+        var id = Create(ByEmail).Number;
+        Assert.Equal(MapChange.None(id), Create(ByEmail));
+        Assert.Equal(RefusalCode.IndexExists, Create(new(ByEmail) { Unique = false }).Refusal?.Code);
+        Assert.Equal(RefusalCode.InvalidPointer, Create(Index("x", new IndexField { Pointer = "/a~" })).Refusal?.Code);
+    }
+
+    [Fact]
+    public void After_a_recovery_only_a_replacement_becomes_ready()
+    {
+        var id = Create(ByEmail).Number;
+        MarkReady(id);
+        Assert.Equal(IndexState.Ready, _map.Indexes.Single().State);
+        _map = _map.After(new QuorumRecovery([], 0), revisionsSkipped: 1000);
+        MarkReady(id);
+        Assert.Equal(IndexState.Building, _map.Indexes.Single().State);
+
+        var replacement = Create(ByEmail, replaces: id).Number;
+        Assert.Equal(MapChange.None(replacement), Create(ByEmail, replaces: id));
+        MarkReady(replacement);
+        Assert.Equal([IndexState.Dropping, IndexState.Ready], _map.Indexes.Select(index => index.State));
+
+        void MarkReady(ulong index) =>
+            Apply(new() { SetIndexProgress = new() { IndexId = index, Phase = IndexPhase.Ready } });
+    }
+
+    [Fact]
+    public void The_indexes_of_a_key_and_of_the_cluster_are_limited()
+    {
+        for (var i = 0; i < IndexLimits.PerPrefixMax; i++) Assert.Null(Create(new(ByTag) { Name = $"n{i}" }).Refusal);
+        foreach (var prefix in new[] { "", "acct/", "acct/eu/" })
+            Assert.Equal(RefusalCode.TooManyIndexesOnPrefix,
+                Create(new(ByTag) { Prefix = Bytes(prefix) }).Refusal?.Code);
+        for (var i = IndexLimits.PerPrefixMax; i < IndexLimits.PerClusterMax; i++)
+            Assert.Null(Create(new(ByTag) { Prefix = Bytes($"{i}/") }).Refusal);
+        Assert.Equal(RefusalCode.TooManyIndexes, Create(new(ByTag) { Prefix = Bytes("z/") }).Refusal?.Code);
+    }
+}
