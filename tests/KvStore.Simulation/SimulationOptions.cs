@@ -39,6 +39,9 @@ public sealed record SimulationOptions
     /// <summary>The nodes have a tiny index budget, so that they compact early and page nearly all keys.</summary>
     public bool PagesIndex { get; init; }
 
+    /// <summary>The nodes encrypt their files, change their keys at most starts, and rewrite their files.</summary>
+    public bool Encrypts { get; init; }
+
     /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
     public bool Upgrades { get; init; }
 

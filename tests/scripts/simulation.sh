@@ -41,6 +41,8 @@ simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --move-ranges --seconds 10 --faults memory,kill
 simulate 3 --paged-index --from 201 --seconds 40
 simulate 2 --paged-index --move-ranges --from 211 --seconds 15
+simulate 2 --encryption --from 301 --seconds 30 --clients 4
+simulate 1 --encryption --paged-index --from 311 --seconds 15 --workload compression --clients 4 --faults power,crash-at-disk-operation,damage,bit-flip
 simulate 2 --regions --move-ranges --from 81 --seconds 15
 simulate 3 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
@@ -56,4 +58,5 @@ require 5000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
 require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'
+require 5 '^[0-9]+ rewrites completed$' 'key changes completed'
 exit $failed

@@ -7,6 +7,7 @@ using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Encryption;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
 
@@ -43,8 +44,11 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
         List<ScrubItem> items =
         [
             .. NodeFiles.Select(file => TextFile(file.Name, () => file.Remedy)),
-            new("votes", wal.Votes, RewriteVotes), new("wal", wal.Segments, RetireSegments),
+            new("votes", wal.Votes, () => RewriteFromMemory(wal.RewriteVotes)),
+            new("wal", wal.Segments, RetireSegments),
         ];
+        if (fileSystem is EncryptedFileSystem encrypted)
+            items.Add(new("KEYRING", encrypted.KeyringScrub, () => RewriteFromMemory(encrypted.RewriteKeyring)));
         var known = view();
         foreach (var replica in known.Replicas.Where(replica => replica.StoppedReason is null))
         {
@@ -70,11 +74,11 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
         return new ScrubItem(name, target, repair);
     }
 
-    private string RewriteVotes()
+    private static string RewriteFromMemory(Action rewrite)
     {
         try
         {
-            wal.RewriteVotes();
+            rewrite();
             return "The node has rewritten the file from memory.";
         }
         catch (DiskFullException)

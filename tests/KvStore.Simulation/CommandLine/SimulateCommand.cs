@@ -21,7 +21,7 @@ internal static class SimulateCommand
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
-                        [--paged-index] [--upgrade]
+                        [--paged-index] [--encryption] [--upgrade]
                simulate --batch    reads one of these command lines per line of standard input
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
@@ -42,6 +42,7 @@ internal static class SimulateCommand
           --regions       spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole
           --policies      changes placement policies on five nodes, and implies --regions and --move-ranges
           --paged-index   gives the nodes a tiny index budget, and also flips bits in their index pages
+          --encryption    encrypts the files, changes the keys at most starts, and rewrites the files meanwhile
           --upgrade       starts at the previous cluster version, and raises it during the faults
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
@@ -70,7 +71,7 @@ internal static class SimulateCommand
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant", "faults",
                     "plants", "world", "commits"],
                 ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
-                    "large-cluster", "paged-index", "upgrade"]), output);
+                    "large-cluster", "paged-index", "encryption", "upgrade"]), output);
         }
         catch (UsageException wrong)
         {
@@ -146,6 +147,7 @@ internal static class SimulateCommand
             OnlyFaults = arguments.Text("faults")?.Split(',') ?? [],
             HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
             MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
+            Encrypts = arguments.Has("encryption"),
             PagesIndex = arguments.Has("paged-index"), Upgrades = arguments.Has("upgrade"),
             HasRegions = arguments.Has("regions") || arguments.Has("policies"),
         };

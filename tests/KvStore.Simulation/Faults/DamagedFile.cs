@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using KvStore.Simulation.MemoryStorage;
 using KvStore.Simulation.World;
 using KvStore.Storage.FileSystem;
 
@@ -32,9 +31,9 @@ internal sealed class CorruptFile : IFault
         node.Kill();
         switch (scene.Random.Next(3))
         {
-            case 0 when FlipBatch(node.Disk, directory, scene.Random) is { } what: Refuses(scene, node, what); break;
-            case 1: Refuses(scene, node, FlipVote(node.Disk, directory, scene.Random, copies: 2)); break;
-            case 2: FlipVote(node.Disk, directory, scene.Random, copies: 1); break;
+            case 0 when FlipBatch(node, directory, scene.Random) is { } what: Refuses(scene, node, what); break;
+            case 1: Refuses(scene, node, FlipVote(node, directory, scene.Random, copies: 2)); break;
+            case 2: FlipVote(node, directory, scene.Random, copies: 1); break;
         }
         machines.Start(node);
         return FaultScene.Over;
@@ -48,9 +47,10 @@ internal sealed class CorruptFile : IFault
     }
 
     /// <summary>Null when there is no batch that enough others follow in its segment.</summary>
-    private static string? FlipBatch(MemoryFileSystem disk, string directory, VirtualRandom random)
+    private static string? FlipBatch(VirtualNode node, string directory, VirtualRandom random)
     {
         List<(string Path, long Offset, ulong Segment, ulong Sequence)> batches = [];
+        var disk = node.Decrypted;
         Span<byte> header = stackalloc byte[HeaderBytes];
         foreach (var name in disk.List(directory).Where(name => name.EndsWith(".wal", StringComparison.Ordinal)))
         {
@@ -70,19 +70,21 @@ internal sealed class CorruptFile : IFault
                     && batch.Sequence + BatchesBehind <= newest.Sequence).ToList();
         if (old.Count == 0) return null;
         var corrupt = random.Pick(old);
-        disk.FlipBit(corrupt.Path, (corrupt.Offset + HeaderBytes) * 8 + random.Next((BlockBytes - HeaderBytes) * 8));
+        NodeKeys.FlipBit(node.Disk, corrupt.Path,
+            (corrupt.Offset + HeaderBytes) * 8 + random.Next((BlockBytes - HeaderBytes) * 8));
         return $"batch {corrupt.Sequence} of its WAL is damaged, which batch {newest.Sequence} follows";
     }
 
-    private static string FlipVote(MemoryFileSystem disk, string directory, VirtualRandom random, int copies)
+    private static string FlipVote(VirtualNode node, string directory, VirtualRandom random, int copies)
     {
         var path = $"{directory}/votes";
-        using var file = disk.Open(path, FileOpen.ReadOnly);
+        using var file = node.Decrypted.Open(path, FileOpen.ReadOnly);
         var half = file.Length / 2;
         var slot = random.Next((int)(half / BlockBytes));
         var first = random.Next(2);
         for (var copy = 0; copy < copies; copy++)
-            disk.FlipBit(path, ((first + copy) % 2 * half + (long)slot * BlockBytes) * 8 + random.Next(BlockBytes * 8));
+            NodeKeys.FlipBit(node.Disk, path,
+                ((first + copy) % 2 * half + (long)slot * BlockBytes) * 8 + random.Next(BlockBytes * 8));
         return $"both copies of vote {slot} are damaged";
     }
 }

@@ -7,7 +7,8 @@ namespace KvStore.Simulation.MemoryStorage;
 internal enum CrashPattern { KeepAll, LoseAll, Mixed, Torn }
 
 /// <summary>The decisions of one crash, all from its seed (SplitMix64).</summary>
-internal struct CrashDice(ulong seed)
+/// <param name="atomicBytes">A sector is torn only at multiples of this size.</param>
+internal struct CrashDice(ulong seed, int atomicBytes)
 {
     private ulong _state = seed;
 
@@ -21,7 +22,7 @@ internal struct CrashDice(ulong seed)
         CrashPattern.KeepAll => sectorBytes,
         CrashPattern.LoseAll => 0,
         CrashPattern.Mixed => NextBool() ? sectorBytes : 0,
-        _ => (int)(Next() % (ulong)(sectorBytes + 1)),
+        _ => (int)(Next() % (ulong)(sectorBytes + 1)) / atomicBytes * atomicBytes,
     };
 
     private ulong Next()

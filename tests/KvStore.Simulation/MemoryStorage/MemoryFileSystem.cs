@@ -22,6 +22,9 @@ public sealed class MemoryFileSystem : IFileSystem
     /// <summary>The limit on the total size of all files.</summary>
     public long CapacityBytes { get; set; } = Unlimited;
 
+    /// <summary>A crash tears a sector only at multiples of this size.</summary>
+    public int AtomicBytes { get; set; } = 1;
+
     /// <summary>The calls so far that changed or synced something.</summary>
     public long OperationCount { get; private set; }
 
@@ -191,7 +194,7 @@ public sealed class MemoryFileSystem : IFileSystem
     {
         lock (_gate)
         {
-            CrashDice dice = new(seed);
+            CrashDice dice = new(seed, AtomicBytes);
             _names = _names.Survivor(ref dice);
             _used = null;
             _incarnation++;
@@ -208,7 +211,7 @@ public sealed class MemoryFileSystem : IFileSystem
     {
         lock (_gate)
         {
-            CrashDice dice = new(seed);
+            CrashDice dice = new(seed, AtomicBytes);
             return new MemoryFileSystem { _names = _names.Survivor(ref dice), CapacityBytes = CapacityBytes };
         }
     }

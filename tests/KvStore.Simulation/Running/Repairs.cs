@@ -70,7 +70,7 @@ internal sealed class Repairs(SimulationRun run)
         if (isCorrupt)
         {
             node.Kill();
-            DurableFile.Write(node.Disk, $"{run.Cluster.OptionsOf(node.Id).DataDirectory}/groups/{old.Group}",
+            DurableFile.Write(node.Decrypted, $"{run.Cluster.OptionsOf(node.Id).DataDirectory}/groups/{old.Group}",
                 "CURRENT", "damage"u8.ToArray());
             run.Machines.Start(node);
         }

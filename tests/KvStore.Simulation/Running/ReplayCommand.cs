@@ -23,6 +23,7 @@ internal static class ReplayCommand
         if (options.HasRegions) text.Append(" --regions");
         if (options.ChangesPolicies) text.Append(" --policies");
         if (options.PagesIndex) text.Append(" --paged-index");
+        if (options.Encrypts) text.Append(" --encryption");
         if (options.Upgrades) text.Append(" --upgrade");
         return text.ToString();
     }

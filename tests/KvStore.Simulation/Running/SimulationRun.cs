@@ -42,7 +42,7 @@ internal sealed class SimulationRun : IDisposable
         var compresses = WorkloadList.Compresses(options.Workload);
         if (reclaims || compresses) Shape = Shape.ForReclamation();
         if (options.Upgrades) Shape = Shape.AtPreviousVersion();
-        Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
+        Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace, options.Encrypts)
         {
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
@@ -205,6 +205,8 @@ internal sealed class SimulationRun : IDisposable
         if (CrossesGroups) CrossGroup.Start();
         _handOffs?.Start(_workloads.SelectMany(workload => workload.SplitKeys));
         if (Options.Upgrades) Watch(Operator.UpgradeAsync());
+        if (Options.Encrypts)
+            foreach (var node in Cluster.Nodes) Watch(new KeyRewrites(this, node).RunAsync());
         if (_policies is not null) Watch(_policies.RunAsync());
         for (var i = 0; i < count; i++) Watch(_workloads[i % _workloads.Count].RunAsync(new SimulatedClient(this, i)));
         if (_workloads.All(workload => workload.Faults == FaultSource.Plan))

@@ -31,10 +31,10 @@ internal sealed class VirtualCluster : IDisposable
     private readonly List<int> _runnable;
     private int _nesting;
 
-    public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null)
+    public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null, bool encrypts = false)
     {
         SynchronizationContext.SetSynchronizationContext(_context);
-        Seed = seed;
+        (Seed, Encrypts) = (seed, encrypts);
         Random = new VirtualRandom(seed);
         Trace = new TraceLog(Clock, trace);
         Network = new VirtualNetwork(Clock, VirtualRandom.Stream(seed, "network"), Trace);
@@ -99,6 +99,9 @@ internal sealed class VirtualCluster : IDisposable
 
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
     public bool PagesIndex { get; init; }
+
+    /// <summary>Whether the nodes have <see cref="NodeKeys"/>.</summary>
+    public bool Encrypts { get; }
 
     /// <summary>Whether the nodes have a record cache, which is so small that it evicts all the time.</summary>
     public bool CachesRecords { get; init; }

@@ -25,7 +25,16 @@ internal sealed class VirtualNode
         Clock = new NodeClock(cluster.Clock);
         Workers = new VirtualWorkerHost(Clock);
         Life = new NodeLife(this);
+        if (!cluster.Encrypts) return;
+        Keys = new NodeKeys(VirtualRandom.Stream(cluster.Seed, $"keys of {id}"));
+        Disk.AtomicBytes = Storage.Encryption.XtsCipher.BlockBytes;
     }
+
+    /// <summary>Null if the cluster does not use encryption.</summary>
+    public NodeKeys? Keys { get; }
+
+    /// <summary>The files of the stopped node, as the node would read them.</summary>
+    public IFileSystem Decrypted => Keys?.Decrypt(Disk, _cluster.OptionsOf(Id).DataDirectory) ?? Disk;
 
     public NodeId Id { get; }
     /// <summary>The capacity of the disk, unless a fault reduces it.</summary>
@@ -75,6 +84,7 @@ internal sealed class VirtualNode
         var options = _cluster.OptionsOf(Id) with { CompressesLogFiles = _cluster.Compression is not null };
         options = Configure?.Invoke(options) ?? options;
         var disk = Files(new LifeDisk(Disk, Life));
+        disk = Keys?.Open(disk, options.DataDirectory) ?? disk;
         var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)
         {
             SweepsSlowly = _cluster.SweepsSlowly, Compression = _cluster.Compression,
@@ -111,6 +121,7 @@ internal sealed class VirtualNode
     {
         Workers.Stop();
         Life.End();
+        Keys?.Close();
         _cluster.Network.Leave(Id);
         _node = null;
         DownSince = _cluster.Clock.Now;
