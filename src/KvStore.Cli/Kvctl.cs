@@ -132,6 +132,7 @@ internal static class Kvctl
         group.Add(KeyspaceCommand.Build(builder));
         group.Add(RangeCommand.Build(builder));
         group.Add(TransferCommand.Build(builder));
+        group.Add(EncryptionCommand.Build(builder));
 
         group = new CommandGroup(root, "Diagnose and measure");
         group.Add(TopCommand.Build(builder));

@@ -98,6 +98,10 @@ public interface IKvCluster
     Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();
 
+    /// <inheritdoc cref="KvCluster.RewriteFilesAsync"/>
+    Task<KvEncryptionStatus> RewriteFilesAsync(string endpoint, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.TakeOverAsync"/>
     Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();

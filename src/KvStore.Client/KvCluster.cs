@@ -414,6 +414,18 @@ public sealed class KvCluster : IKvCluster
         _direct.VerifyAsync(endpoint, cancellationToken);
 
     /// <summary>
+    /// Rewrites the files of one node that do not have its current encryption key, and returns when none is left. The
+    /// node keeps serving meanwhile. The client's timeout applies to each poll, not to the whole rewrite.
+    /// </summary>
+    /// <param name="endpoint">The node's client address.</param>
+    /// <param name="cancellationToken">Cancels the wait. The rewrite continues.</param>
+    /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature, or cannot rewrite
+    /// a file, for example for lack of disk space.</exception>
+    /// <exception cref="KvUnavailableException">The node does not respond.</exception>
+    public Task<KvEncryptionStatus> RewriteFilesAsync(string endpoint, CancellationToken cancellationToken = default) =>
+        _direct.RewriteFilesAsync(endpoint, cancellationToken);
+
+    /// <summary>
     /// Sends a membership call with retries, which is safe because every membership call is idempotent.
     /// </summary>
     private Task<T> CallAsync<T>(string operation, string what,

@@ -32,6 +32,9 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// <summary>The node's memory limit and its memory by use. It is null for releases before 0.4.0.</summary>
     public KvMemoryStatus? Memory { get; init; }
 
+    /// <summary>The state of encryption at rest. It is null for releases before 0.6.0.</summary>
+    public KvEncryptionStatus? Encryption { get; init; }
+
     internal static KvNodeStatus From(StatusResponse status) => new(
         status.NodeId,
         status.ClusterId,
@@ -45,6 +48,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
         NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
         Memory = status.Memory is { } memory ? KvMemoryStatus.From(memory) : null,
+        Encryption = status.Encryption is { } encryption ? KvEncryptionStatus.From(encryption) : null,
         RoundTrips = status.RoundTripMicroseconds.Count == 0 ? ReadOnlyDictionary<ulong, TimeSpan>.Empty
             : status.RoundTripMicroseconds.ToDictionary(
                 peer => peer.Key, peer => TimeSpan.FromMicroseconds(peer.Value)),

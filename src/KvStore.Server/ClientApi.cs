@@ -4,6 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Server.Access;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
+using KvStore.Server.Encryption;
 using KvStore.Server.Etcd;
 using KvStore.Server.Grpc;
 using KvStore.Server.Http;
@@ -43,7 +44,7 @@ internal sealed class ClientApi : IDisposable
     /// <param name="stopping">Cancelled when the server stops.</param>
     public ClientApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
         OperationCounts operations, CallRecorder calls, IEnumerable<ServerServiceDefinition> reports, DiskSpace disk,
-        ITimeSource time, CancellationToken stopping)
+        ITimeSource time, CancellationToken stopping, NodeEncryption? encryption = null)
     {
         (_options, _access) = (options, access);
         var keyspaces = new KeyspaceNames(node);
@@ -71,7 +72,7 @@ internal sealed class ClientApi : IDisposable
         var kv = new KvService(node, ranges, router, limits, calls, access.Gate, time);
         var locks = new LockRequests(node, router, access.Claims, calls, time);
         var renewals = new GroupRenewals(node, access.Claims, time);
-        var cluster = new ClusterService(node, ranges, router, options, time);
+        var cluster = new ClusterService(node, ranges, router, options, encryption, time);
         var timeouts = options.ToNodeOptions();
         _watches = new WatchService(node, ranges, timeouts.WatchBookmarkInterval, access.ForWatches, router);
         var native = new ServiceTable(Pipeline, ApiKind.Native);

@@ -67,6 +67,20 @@ internal static partial class ServerLogMessages
     [LoggerMessage(172, LogLevel.Information, "The memory limit is {Limit} MiB, of which records may take {Records}.")]
     public static partial void MemoryLimit(ILogger logger, long limit, long records);
 
+    [LoggerMessage(180, LogLevel.Information, "New files are encrypted under the master key {KeyId}.")]
+    public static partial void Encrypting(ILogger logger, string keyId);
+
+    [LoggerMessage(181, LogLevel.Warning,
+        "The encryption setting has changed, and {Bytes} bytes still have the earlier one. Run kvctl encryption "
+        + "rewrite.")]
+    public static partial void FilesOutdated(ILogger logger, long bytes);
+
+    [LoggerMessage(182, LogLevel.Information, "All files now have the current encryption setting.")]
+    public static partial void FilesRewritten(ILogger logger);
+
+    [LoggerMessage(183, LogLevel.Error, "The files could not be rewritten with the current encryption setting.")]
+    public static partial void FilesNotRewritten(ILogger logger, Exception failure);
+
     [LoggerMessage(31, LogLevel.Warning,
         "Cannot use {Path}, so recent events and log lines may not survive a restart: {Reason}")]
     public static partial void JournalFailed(ILogger logger, string path, string reason);

@@ -4,7 +4,7 @@ using KvStore.Raft;
 namespace KvStore.Inspect;
 
 /// <summary>What the command line asks for.</summary>
-internal sealed record InspectOptions(string Directory, InspectDetail Detail, GroupId? Group)
+internal sealed record InspectOptions(string Directory, InspectDetail Detail, GroupId? Group, string? KeyFile)
 {
     public const int ExitSound = 0;
     public const int ExitCorrupt = 1;
@@ -13,22 +13,24 @@ internal sealed record InspectOptions(string Directory, InspectDetail Detail, Gr
     private const string Help = """
         kvinspect: reads the write-ahead log of a stopped node, verifies it and changes nothing.
 
-        usage: kvinspect <wal-directory> [--batches | --records] [--group <id>]
+        usage: kvinspect <wal-directory> [--batches | --records] [--group <id>] [--key-file <file>]
 
-          <wal-directory>  the directory with the *.wal files and the file 'votes'
-          --batches        also list every batch: offset, sequence number, bytes
-          --records        also list every record of every batch: group, kind, entry range
-          --group <id>     only records of this group, and only this group at the end
-          --help           this text
+          <wal-directory>    the directory with the *.wal files and the file 'votes'
+          --batches          also list every batch: offset, sequence number, bytes
+          --records          also list every record of every batch: group, kind, entry range
+          --group <id>       only records of this group, and only this group at the end
+          --key-file <file>  the master key, if the data directory above the log is encrypted
+          --help             this text
 
         exit status: 0 sound, 1 damaged or unreadable (the first finding goes to standard error), 2 wrong usage
+        or a missing key
         """;
 
     /// <summary>Null when there is nothing to do; then the exit status is set.</summary>
     public static InspectOptions? Parse(string[] arguments, TextWriter output, TextWriter error, out int exitCode)
     {
         exitCode = ExitUsage;
-        string? directory = null;
+        string? directory = null, keyFile = null;
         InspectDetail detail = InspectDetail.Segments;
         GroupId? group = null;
         for (int i = 0; i < arguments.Length; i++)
@@ -51,6 +53,11 @@ internal sealed record InspectOptions(string Directory, InspectDetail Detail, Gr
                         return Refuse(error, "--group needs a group id, a whole number");
                     group = new GroupId(id);
                     break;
+                case "--key-file":
+                    if (++i >= arguments.Length || arguments[i].Length == 0)
+                        return Refuse(error, "--key-file needs a file");
+                    keyFile = arguments[i];
+                    break;
                 case ['-', ..] unknown:
                     return Refuse(error, $"unknown option '{unknown}'");
                 case var path when directory is null:
@@ -62,7 +69,7 @@ internal sealed record InspectOptions(string Directory, InspectDetail Detail, Gr
         }
         return directory is null
             ? Refuse(error, "which directory?")
-            : new InspectOptions(directory.Length > 1 ? directory.TrimEnd('/') : directory, detail, group);
+            : new InspectOptions(directory.Length > 1 ? directory.TrimEnd('/') : directory, detail, group, keyFile);
     }
 
     private static InspectOptions? Refuse(TextWriter error, string what)

@@ -28,9 +28,15 @@ resources:
 storage:
   # Raising it grows the volumes, if their class allows expansion. Volumes never shrink.
   size: 20Gi
-  # Choose a class that encrypts its volumes. The default is the default class of the Kubernetes cluster. It is fixed at
-  # the installation.
+  # The default is the default class of the Kubernetes cluster. It is fixed at the installation.
   className: ""
+
+# Encryption at rest (docs/operating/encryption.md). Each value names a secret whose entry `key` is a master key, as
+# printed by `openssl rand -base64 32`. Keep a copy elsewhere, and never change a secret that is in use.
+encryption:
+  keySecret: ""
+  # To rotate the key or to switch encryption off, move the name here. After the upgrade, run `kvctl encryption rewrite`.
+  previousKeySecret: ""
 
 topology:
   # Each node reads its zone and region from these labels of its machine, which needs a ClusterRole that may get nodes.

@@ -69,6 +69,10 @@ internal static class LocalCommand
         {
             Description = "Enable TLS, and create certificates for the nodes and a profile for kvctl",
         };
+        var keyFile = new Option<string?>("--encryption-key-file")
+        {
+            Description = "Encrypt the nodes' files with this master key: 32 random bytes in base64", HelpName = "FILE",
+        };
         var regions = new Option<string?>("--regions")
         {
             Description = "The regions that the nodes take in turn, such as eu,us,ap or eu,eu,eu,us. Each node gets "
@@ -88,13 +92,14 @@ internal static class LocalCommand
         command.Add(nodes);
         command.Add(basePort);
         command.Add(secure);
+        command.Add(keyFile);
         command.Add(regions);
         command.Add(roundTrip);
         command.Add(jitter);
         return builder.Runs(command,
             (p, c, t) => Cluster(p, c, directory).UpAsync(
                 p.GetResult(nodes) is { Implicit: false } ? p.GetValue(nodes) : null, p.GetValue(basePort),
-                p.GetValue(secure) ? LocalTls.Wanted : LocalTls.AsItIs,
+                p.GetValue(secure) ? LocalTls.Wanted : LocalTls.AsItIs, p.GetValue(keyFile),
                 LocalRegions.Parse(p.GetValue(regions), p.GetValue(roundTrip), p.GetValue(jitter)), t));
     }
 

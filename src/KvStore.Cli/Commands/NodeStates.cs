@@ -42,6 +42,13 @@ internal static class NodeStates
             : WithLeaders(map, await AskEachAsync(client, map, cancellationToken));
     }
 
+    /// <summary>Returns the node with this id, or without an id all nodes that have a data directory.</summary>
+    /// <exception cref="CommandException">There is no such node.</exception>
+    public static List<KvNode> Choose(KvClusterMap map, ulong? only) =>
+        map.Nodes.Where(node => only is null
+            ? node.State is not (KvNodeState.Expected or KvNodeState.Lost) : node.Id == only).ToList()
+            is [_, ..] nodes ? nodes : throw new CommandException(ExitCode.NotFound, $"there is no node {only}");
+
     public static KvClusterMap WithLeaders(KvClusterMap map, IReadOnlyList<NodeState> states) => map with
     {
         Groups =

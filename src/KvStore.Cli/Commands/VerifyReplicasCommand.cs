@@ -27,10 +27,7 @@ internal static class VerifyReplicasCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
-        var map = await client.Cluster.MapAsync(cancellationToken);
-        var nodes = map.Nodes.Where(node => only is null
-            ? node.State is not (KvNodeState.Expected or KvNodeState.Lost) : node.Id == only).ToList();
-        if (nodes.Count == 0) throw new CommandException(ExitCode.NotFound, $"there is no node {only}");
+        var nodes = NodeStates.Choose(await client.Cluster.MapAsync(cancellationToken), only);
         var results = await Task.WhenAll(nodes.Select(node => VerifyAsync(client, node, cancellationToken)));
         context.Print(CommandOutput.List(["node", "bytes", "corrupt_files"],
             results.Select(each => new object?[] { each.Node, each.Found?.Bytes, each.Found?.Corruptions.Count })));

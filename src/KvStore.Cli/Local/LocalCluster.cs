@@ -43,11 +43,13 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     /// or to one per region if that is more.</param>
     /// <param name="basePort">The client port of the first node.</param>
     /// <param name="tls">Whether a new cluster uses TLS.</param>
+    /// <param name="keyFile">The master key of a new cluster. Null keeps the setting of an existing cluster.</param>
     /// <param name="regions">The regions of a new cluster. Null keeps the regions of an existing cluster.</param>
     /// <param name="cancellationToken">Cancels the wait for the nodes.</param>
-    public async Task<ExitCode> UpAsync(int? asked, int basePort, LocalTls tls, LocalRegions? regions,
+    public async Task<ExitCode> UpAsync(int? asked, int basePort, LocalTls tls, string? keyFile, LocalRegions? regions,
         CancellationToken cancellationToken)
     {
+        if (keyFile is not null) _ = BackupKeyFile.Read(keyFile = Path.GetFullPath(keyFile));
         var server = ServerBinary.Find(context.Console);
         var state = _store.Read();
         var nodes = asked ?? state?.Nodes.Count ?? Math.Max(DefaultNodeCount, regions?.Names.Count ?? 0);
@@ -62,6 +64,10 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (state is not null && tls == LocalTls.Wanted && !_store.Certificates.Exist)
             throw new CommandException(ExitCode.Error,
                 $"{_store.Shown} contains a cluster without TLS; remove it: {Command("down --wipe")}");
+        if (state is not null && keyFile is not null && keyFile != state.EncryptionKeyFile)
+            throw new CommandException(ExitCode.Error,
+                $"{_store.Shown} contains a cluster with {state.EncryptionKeyFile ?? "no encryption"}; start it "
+                + $"without --encryption-key-file, or remove it: {Command("down --wipe")}");
         if (state is not null && regions is not null && regions.ToOptions() != state.Regions?.ToOptions())
             throw new CommandException(ExitCode.Error,
                 $"{_store.Shown} contains a cluster with {state.Regions?.ToOptions() ?? "no regions"}; start it "
@@ -69,7 +75,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (nodes < regions?.Names.Count)
             throw new CommandException(ExitCode.Usage,
                 $"--regions lists {regions.Names.Count} regions, but --nodes is {nodes}; each needs a node");
-        state ??= await CreateAsync(nodes, basePort, tls, regions, cancellationToken);
+        state ??= await CreateAsync(nodes, basePort, tls, keyFile, regions, cancellationToken);
         var wasUp = state.Nodes.All(n => NodeProcess.StateOf(n) == ProcessState.Running);
         Dictionary<int, Process> started;
         // Repeat if necessary, because a node that was just killed may still have appeared to be running.
@@ -199,7 +205,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
         var join = string.Join(',', running.Select(each => each.ClientAddress));
         LocalClusterDirectory.WriteConfig(node,
-            _store.Certificates.Secure(ConfigOf(node, state.Regions) with { Join = join }));
+            _store.Certificates.Secure(ConfigOf(node, state.Regions, state.EncryptionKeyFile) with { Join = join }));
         var process = NodeProcess.Start(server, node);
         node = node with { ProcessId = process.Id };
         state.Nodes.Add(node);
@@ -235,8 +241,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return ExitCode.Ok;
     }
 
-    private async Task<LocalState> CreateAsync(int nodes, int basePort, LocalTls tls, LocalRegions? regions,
-        CancellationToken cancellationToken)
+    private async Task<LocalState> CreateAsync(int nodes, int basePort, LocalTls tls, string? keyFile,
+        LocalRegions? regions, CancellationToken cancellationToken)
     {
         var token = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16));
         var created = new List<LocalNode>();
@@ -249,9 +255,12 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             created.Select(n => new InitialMemberConfig(n.NodeId, n.ClientAddress, n.PeerAddress, n.Region, n.Zone))
                 .ToList();
         foreach (var node in created)
-            LocalClusterDirectory.WriteConfig(
-                node, _store.Certificates.Secure(ConfigOf(node, regions) with { Token = token, Founders = founders }));
-        var state = new LocalState(LocalState.CurrentVersion, token, basePort, created) { Regions = regions };
+            LocalClusterDirectory.WriteConfig(node, _store.Certificates.Secure(
+                ConfigOf(node, regions, keyFile) with { Token = token, Founders = founders }));
+        var state = new LocalState(LocalState.CurrentVersion, token, basePort, created)
+        {
+            Regions = regions, EncryptionKeyFile = keyFile,
+        };
         _store.Write(state);
         return state;
     }
@@ -261,12 +270,12 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             At(basePort + HttpPortOffset + number - 1), _store.ConfigFile(number),
             Path.Combine(_store.DataDirectory(number), "log"));
 
-    private NodeConfig ConfigOf(LocalNode node, LocalRegions? regions)
+    private NodeConfig ConfigOf(LocalNode node, LocalRegions? regions, string? keyFile)
     {
         var config = new NodeConfig(
             node.NodeId, _store.DataDirectory(node.NodeId), node.ClientAddress, node.PeerAddress, node.HttpAddress)
         {
-            Region = node.Region, Zone = node.Zone,
+            Region = node.Region, Zone = node.Zone, EncryptionKeyFile = keyFile,
         };
         return regions?.WithDelay(config) ?? config;
     }

@@ -12,6 +12,9 @@ internal sealed record LocalState(int Version, string Token, int BasePort, List<
 
     /// <summary>Null if the cluster was created without regions.</summary>
     public LocalRegions? Regions { get; init; }
+
+    /// <summary>Null if the cluster was created without encryption.</summary>
+    public string? EncryptionKeyFile { get; init; }
 }
 
 /// <summary>A node of the local cluster. <see cref="ProcessId"/> is 0 while the node is stopped.</summary>
@@ -41,6 +44,7 @@ internal sealed record NodeConfig(int NodeId, string DataDirectory, string Clien
     public string? TlsAuthorityFile { get; init; }
     public string? TlsCertificateFile { get; init; }
     public string? TlsKeyFile { get; init; }
+    public string? EncryptionKeyFile { get; init; }
 }
 
 internal sealed record InitialMemberConfig(int NodeId, string ClientAddress, string PeerAddress, string? Region,

@@ -83,35 +83,51 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
 
     public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken)
     {
+        var answer = await PollAsync<VerifyResponse>(endpoint, "verify", "verify its data",
+            static (node, last, options) => node.VerifyAsync(new VerifyRequest { Ticket = last?.Ticket ?? 0 }, options),
+            static answer => answer.Done, cancellationToken).ConfigureAwait(false);
+        return new KvVerification((long)answer.Bytes,
+            [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);
+    }
+
+    public async Task<KvEncryptionStatus> RewriteFilesAsync(string endpoint, CancellationToken cancellationToken) =>
+        KvEncryptionStatus.From(await PollAsync<EncryptionStatus>(endpoint, "rewrite", "encrypt its files",
+            static (node, last, options) =>
+                node.RewriteFilesAsync(new RewriteFilesRequest { Poll = last is not null }, options),
+            static status => !status.NeedsRewrite, cancellationToken).ConfigureAwait(false));
+
+    public CallOptions Options(CancellationToken cancellationToken) =>
+        new CallOptions().WithDeadline(DateTime.UtcNow + client.Options.Timeout).WithCancellationToken(
+            cancellationToken);
+
+    /// <summary>Repeats a call, which receives the previous response, until the node has finished its work.</summary>
+    private async Task<T> PollAsync<T>(string endpoint, string operation, string ability,
+        Func<Cluster.ClusterClient, T?, CallOptions, AsyncUnaryCall<T>> send, Func<T, bool> isDone,
+        CancellationToken cancellationToken) where T : class
+    {
         var address = Endpoint.Parse(endpoint).First().Address;
         try
         {
-            for (var (ticket, pause) = (0UL, 50); ; pause = Math.Min(2 * pause, 2000))
+            T? answer = null;
+            for (var pause = 50; ; pause = Math.Min(2 * pause, 2000))
             {
-                var request = new VerifyRequest { Ticket = ticket };
-                var answer = await _nodes.CallAsync(address, Options(cancellationToken),
-                    (node, options) => node.Cluster.VerifyAsync(request, options)).ConfigureAwait(false);
-                if (answer.Done)
-                    return new KvVerification((long)answer.Bytes,
-                        [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);
-                ticket = answer.Ticket;
+                var last = answer;
+                answer = await _nodes.CallAsync(address, Options(cancellationToken),
+                    (node, options) => send(node.Cluster, last, options)).ConfigureAwait(false);
+                if (isDone(answer)) return answer;
                 await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
             throw new KvPreconditionFailedException(
-                "verify: the node runs an earlier release, which cannot verify its data", KvOutcome.NotApplied, e);
+                $"{operation}: the node runs an earlier release, which cannot {ability}", KvOutcome.NotApplied, e);
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var failure = FailureReader.Read(e, address);
-            throw FailureTranslation.ToException(failure, $"verify: {failure.Message}", KvOutcome.NotApplied);
+            throw FailureTranslation.ToException(failure, $"{operation}: {failure.Message}", KvOutcome.NotApplied);
         }
     }
-
-    public CallOptions Options(CancellationToken cancellationToken) =>
-        new CallOptions().WithDeadline(DateTime.UtcNow + client.Options.Timeout).WithCancellationToken(
-            cancellationToken);
 }

@@ -8,7 +8,7 @@ internal static partial class Redaction
     public const string Mask = "[redacted]";
 
     private static readonly string[] HiddenSettings =
-        ["Token", "Password", "Secret", "Credentials", "Key", "Headers", "Prefix", "Prefixes"];
+        ["Token", "Password", "Secret", "Credentials", "Key", "Headers", "Prefix", "Prefixes", "Command"];
 
     /// <summary>
     /// Messages show keys and other input in single quotes or as hexadecimal digits after <c>0x</c>. A key may itself

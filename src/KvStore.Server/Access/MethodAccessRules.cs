@@ -36,7 +36,7 @@ internal static class MethodAccessRules
             ("Ranges", _) => new(Scope.Cluster),
             ("Keyspaces", "List") => new(Scope.Metrics, MetaGroupLossPolicy.UseLastKnownUsers),
             ("Keyspaces", _) => new(Scope.Cluster),
-            ("Cluster", "Verify") => new(Scope.Cluster),
+            ("Cluster", "Verify" or "RewriteFiles") => new(Scope.Cluster),
             ("Migration", _) => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, MetaGroupLossPolicy.NodeCertificateOnly),
             ("Backup", _) or ("Users", "Export") => new(Scope.Backups),

@@ -162,6 +162,22 @@ public sealed record KvStoreServerOptions
         DefaultText = "`TlsCertificateFile`", AllowedText = "a path")]
     public string TlsKeyFile { get; init; } = "";
 
+    /// <summary>The file with the master key for encryption at rest: 32 bytes in base64.</summary>
+    [Setting("The file with the master key for encryption at rest: 32 bytes in base64.", AllowedText = "a path")]
+    public string EncryptionKeyFile { get; init; } = "";
+
+    /// <summary>A shell command that prints the master key, instead of <see cref="EncryptionKeyFile"/>.</summary>
+    [Setting("A shell command that prints the master key within 60 s, instead of `EncryptionKeyFile`.")]
+    public string EncryptionKeyCommand { get; init; } = "";
+
+    /// <summary>The file with the earlier master key, to rotate that key or to switch encryption off.</summary>
+    [Setting("The file with the earlier master key, to rotate it or switch encryption off.", AllowedText = "a path")]
+    public string EncryptionPreviousKeyFile { get; init; } = "";
+
+    /// <summary>A shell command that prints the earlier master key.</summary>
+    [Setting("A shell command that prints the earlier master key, instead of `EncryptionPreviousKeyFile`.")]
+    public string EncryptionPreviousKeyCommand { get; init; } = "";
+
     /// <summary>The directory of the audit log. If empty, <c>audit</c> in the data directory is used.</summary>
     [Setting("The directory of the audit log. Setting it also enables auditing when `Tls` is not `required`.",
         DefaultText = "`audit` in `DataDirectory`", AllowedText = "a path")]

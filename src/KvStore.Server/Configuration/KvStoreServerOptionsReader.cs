@@ -46,6 +46,7 @@ public static class KvStoreServerOptionsReader
         Validate(options, reader);
         ValidateAuditAndShares(options, reader);
         ValidateRegions(options, reader);
+        ValidateEncryption(options, reader);
         return options;
     }
 
@@ -128,6 +129,15 @@ public static class KvStoreServerOptionsReader
 
         static bool CanRelay(string advertised, IPEndPoint listen) =>
             IPEndPoint.TryParse(advertised, out var from) && IPAddress.IsLoopback(from.Address) && !from.Equals(listen);
+    }
+
+    private static void ValidateEncryption(KvStoreServerOptions options, SettingReader reader)
+    {
+        if (options is { EncryptionKeyFile.Length: > 0, EncryptionKeyCommand.Length: > 0 })
+            throw reader.Bad(nameof(options.EncryptionKeyFile), "cannot be combined with EncryptionKeyCommand");
+        if (options is { EncryptionPreviousKeyFile.Length: > 0, EncryptionPreviousKeyCommand.Length: > 0 })
+            throw reader.Bad(nameof(options.EncryptionPreviousKeyFile),
+                "cannot be combined with EncryptionPreviousKeyCommand");
     }
 
     private static void ValidateAuditAndShares(KvStoreServerOptions options, SettingReader reader)

@@ -6,6 +6,7 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
+using KvStore.Server.Encryption;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -18,7 +19,7 @@ namespace KvStore.Server.Membership;
 /// Implements kvstore.v1.Cluster: the cluster map, node status, verification and leadership transfer.
 /// </summary>
 internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options,
-    ITimeSource time) : V1.Cluster.ClusterBase
+    NodeEncryption? encryption, ITimeSource time) : V1.Cluster.ClusterBase
 {
     /// <summary>
     /// How long a removed node tries to get the map from other nodes. It is shorter than a client's timeout, so that
@@ -120,6 +121,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             NewestClusterVersion = StateMachine.Placement.ClusterVersions.Newest,
             RequiresTls = options.Tls == TlsMode.Required,
             EtcdPasswordsWithoutTls = options.EtcdPasswordsWithoutTls,
+            Encryption = encryption?.Status ?? new EncryptionStatus(),
         };
         if (node.ReportMemory() is { } memory)
             answer.Memory = new MemoryStatus
@@ -182,6 +184,9 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             }));
         return Task.FromResult(answer);
     }
+
+    public override Task<EncryptionStatus> RewriteFiles(RewriteFilesRequest request, ServerCallContext context) =>
+        Task.FromResult(encryption?.Rewrite(request) ?? new EncryptionStatus());
 
     public override async Task<TransferLeadershipResponse> TransferLeadership(TransferLeadershipRequest request,
         ServerCallContext context)

@@ -61,7 +61,7 @@ internal sealed class ApiStage : IAsyncDisposable
             _web = ports.BuildClientHost(node, environment.Loggers, drainTimeout);
             _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls,
                 [monitoring, Protocol.V1.Diagnostics.BindService(diagnostics)], disk, time,
-                _web.Lifetime.ApplicationStopping));
+                _web.Lifetime.ApplicationStopping, environment.Encryption));
             _api.MapTo(_web, _metrics.Reader);
             _healthPublisher = GrpcHealth.PublisherOf(_web.Services);
         }

@@ -1,5 +1,6 @@
 using KvStore.Node.Time;
 using KvStore.Server.Configuration;
+using KvStore.Server.Encryption;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 
@@ -7,4 +8,8 @@ namespace KvStore.Server.Stages;
 
 /// <summary>The settings, files, clocks and loggers that every startup stage uses.</summary>
 internal sealed record ServerEnvironment(KvStoreServerOptions Options, IFileSystem Files, ITimeSource Time,
-    TimeProvider WallClock, ILoggerFactory Loggers, ILogger Logger);
+    TimeProvider WallClock, ILoggerFactory Loggers, ILogger Logger)
+{
+    /// <summary>Null if the data directory is not encrypted.</summary>
+    public NodeEncryption? Encryption { get; init; }
+}

@@ -5,6 +5,7 @@ writes the secrets: the node's own certificate, and the token, node ids and addr
 {{- $name := include "kvstore.name" . }}
 {{- $labels := include "kvstore.labels" (list . "node") }}
 {{- $topology := .Values.topology }}
+{{- $encryption := .Values.encryption | default dict }}
 {{- $pod := pick .Values "podLabels" "podAnnotations" "priorityClassName" "affinity" | deepCopy }}
 {{- if $topology.onePerMachine }}
 {{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
@@ -85,6 +86,12 @@ spec:
             - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
             - { name: KVSTORE_TlsCertificateFile, value: /tls/tls.crt }
             - { name: KVSTORE_TlsKeyFile, value: /tls/tls.key }
+            {{- if $encryption.keySecret }}
+            - { name: KVSTORE_EncryptionKeyFile, value: /master-key/key }
+            {{- end }}
+            {{- if $encryption.previousKeySecret }}
+            - { name: KVSTORE_EncryptionPreviousKeyFile, value: /previous-master-key/key }
+            {{- end }}
             {{- range $key, $value := $.Values.settings }}
             - name: KVSTORE_{{ $key }}
               value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}
@@ -110,10 +117,22 @@ spec:
             - { name: config, mountPath: /config, readOnly: true }
             - { name: tls, mountPath: /tls, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            {{- if $encryption.keySecret }}
+            - { name: master-key, mountPath: /master-key, readOnly: true }
+            {{- end }}
+            {{- if $encryption.previousKeySecret }}
+            - { name: previous-master-key, mountPath: /previous-master-key, readOnly: true }
+            {{- end }}
       volumes:
         - { name: config, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
         - { name: tls, secret: { secretName: {{ $node }}-tls, defaultMode: 288 } } # 0440
+        {{- with $encryption.keySecret }}
+        - { name: master-key, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
+        {{- end }}
+        {{- with $encryption.previousKeySecret }}
+        - { name: previous-master-key, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
+        {{- end }}
         - name: account
           projected:
             sources:

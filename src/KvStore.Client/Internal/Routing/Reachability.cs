@@ -48,6 +48,7 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
         var path = request.RequestUri!.AbsolutePath;
         if (path is "/kvstore.v1.Cluster/Status" or "/kvstore.v1.Users/SignIn"
             or "/kvstore.v1.Cluster/TransferLeadership" or "/kvstore.v1.Cluster/Verify"
+            or "/kvstore.v1.Cluster/RewriteFiles"
             || path.StartsWith("/kvstore.v1.Diagnostics/", StringComparison.Ordinal)
             || path.StartsWith("/kvstore.v1.Recovery/", StringComparison.Ordinal))
             return null;
