@@ -11,6 +11,7 @@ internal static class NemesisList
         new PacketNemesis(),
         new PowerNemesis(),
         new DiskNemesis(),
+        new EncryptionNemesis(),
         new ClockNemesis(),
         new TransferNemesis(),
         new CloneNemesis(),

@@ -10,6 +10,9 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
     private const int RoundTripsPerElectionTimeout = 6, UsualElectionTimeoutMilliseconds = 500;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
+    /// <summary>The files of the current and the previous master key of each node that has one.</summary>
+    public Dictionary<int, (string Current, string Previous)> KeyFiles { get; } = [];
+
     /// <summary>Writes the file for the node with the zero-based index <paramref name="n"/>.</summary>
     public void Write(string file, int n, string dataDirectory, NodeClock clock, NodeTls tls)
     {
@@ -66,6 +69,8 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
             settings["TlsKeyFile"] = certificates.KeyFile(n + 1);
         }
 
+        if (KeyFiles.TryGetValue(n, out var keys))
+            (settings["EncryptionKeyFile"], settings["EncryptionPreviousKeyFile"]) = (keys.Current, keys.Previous);
         File.WriteAllText(file, settings.ToJsonString(Indented));
     }
 

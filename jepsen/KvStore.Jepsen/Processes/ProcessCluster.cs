@@ -107,6 +107,17 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <summary>Sets the TLS mode of the node with the given zero-based index. The node must be down.</summary>
     public void SetTls(int n, NodeTls tls) => Configure(n, _settings[n].Clock, tls);
 
+    public bool HasMasterKeys => _configuration.KeyFiles.Count > 0;
+
+    /// <summary>Switches encryption on for a node, or rotates its master key, from its next start.</summary>
+    public void SetMasterKey(int n, byte[] key)
+    {
+        var file = Path.Combine(_options.Directory, $"master-{Guid.NewGuid():N}.key");
+        File.WriteAllText(file, Convert.ToBase64String(key));
+        _configuration.KeyFiles[n] = (file, _configuration.KeyFiles.GetValueOrDefault(n).Current ?? "");
+        Configure(n, _settings[n].Clock, _settings[n].Tls);
+    }
+
     /// <summary>Waits until every running node answers /readyz with 200.</summary>
     /// <exception cref="TimeoutException">A node did not become ready. The message includes its last response and the
     /// end of its log.</exception>

@@ -106,6 +106,7 @@ internal sealed class CompressionWorkload : IWorkload
 
     private bool HasEachReplicaCompressed() =>
         Directory.EnumerateDirectories(_site.Directory, "node-*")
-            .Count(home => Directory.EnumerateFiles(home, "hlog.log.*.z", SearchOption.AllDirectories).Any())
+            .Count(home => ((string[])["hlog.log.*.z", "hlog.log.*.z.enc-*"])
+                .Any(pattern => Directory.EnumerateFiles(home, pattern, SearchOption.AllDirectories).Any()))
         >= Math.Min(ReplicasMin, _site.Endpoints.Count);
 }

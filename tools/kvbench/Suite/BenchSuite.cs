@@ -69,6 +69,9 @@ internal static class BenchSuite
                 new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.HttpApi: new HttpApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult(); break;
+            case SuiteKind.Encryption:
+                new EncryptionComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
+                break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;
         }

@@ -5,6 +5,7 @@ internal enum SuiteKind
     Etcd,
     Checkout,
     Tls,
+    Encryption,
     Transactions,
     Scale,
     Cliffs,

@@ -26,6 +26,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --against DIR|COMMIT             compares CPU time per operation with another checkout or commit,
                                                      and exits with code 1 if it is more than 1.05 times as high
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
+        tools/bench --encryption [--keys 1000000]    compares a node that encrypts its files with one that does not
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
         tools/bench --cliffs [--quick]               measures hot keys, queues, many ranges, deleted keys and pauses
         tools/bench --regions [--quick]              measures clusters in three regions that are 60 ms apart
@@ -69,11 +70,11 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     private static readonly string[] Switches =
     [
         "secure", "large", "transactions", "scale", "compaction", "ours-only", "sweep", "production", "cliffs",
-        "regions", "real-data", "quick",
+        "regions", "real-data", "quick", "encryption",
     ];
 
     private static readonly string[] Benchmarks =
-        ["--secure", "--transactions", "--scale", "--api", "--peer", "--production"];
+        ["--secure", "--transactions", "--scale", "--api", "--peer", "--production", "--encryption"];
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
     public ScaleOptions? Scale { get; init; }
@@ -137,7 +138,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
             : large is not null ? SuiteKind.Large : real is not null ? SuiteKind.RealData
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
-            : args.Contains("--secure") ? SuiteKind.Tls
+            : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--encryption") ? SuiteKind.Encryption
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Text("callers")
@@ -154,7 +155,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             SuiteKind.Transactions or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 2,
             SuiteKind.Checkout => 2, SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
-        var keys = kind == SuiteKind.Scale ? 2_000_000 : 10_000;
+        var keys = kind == SuiteKind.Scale ? 2_000_000 : kind == SuiteKind.Encryption ? 1_000_000 : 10_000;
         var peer = arguments.Text("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
