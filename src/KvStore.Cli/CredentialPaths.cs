@@ -8,6 +8,9 @@ internal sealed record CredentialPaths(string? Authority, string? Certificate, s
     /// <summary>The user for password authentication, or null. The password is read on first use.</summary>
     public (string Name, Lazy<Password> Password)? User { get; init; }
 
+    /// <summary>The file with an identity provider's token, or null.</summary>
+    public string? TokenFile { get; init; }
+
     /// <summary>Applies these credentials to the options, and returns the options.</summary>
     public KvClientOptions In(KvClientOptions options)
     {
@@ -15,6 +18,7 @@ internal sealed record CredentialPaths(string? Authority, string? Certificate, s
         options.CertificateFile = Certificate;
         options.KeyFile = Key ?? KeyBeside(Certificate);
         (options.User, options.Password) = (User?.Name, User?.Password.Value.Text);
+        options.TokenFile = TokenFile;
         return options;
     }
 

@@ -13,7 +13,7 @@ internal sealed class GlobalOptions
     private const string DefaultEndpoints = "127.0.0.1:7101,7102,7103";
     public const string EndpointsVariable = "KVCTL_ENDPOINTS", AuthorityVariable = "KVCTL_CA",
         CertificateVariable = "KVCTL_CERT", KeyVariable = "KVCTL_KEY", ProfileVariable = "KVCTL_PROFILE",
-        UserVariable = "KVCTL_USER", PasswordVariable = "KVCTL_PASSWORD";
+        UserVariable = "KVCTL_USER", PasswordVariable = "KVCTL_PASSWORD", TokenFileVariable = "KVCTL_TOKEN_FILE";
 
     public Option<string?> Endpoints { get; } = new("--endpoints")
     {
@@ -79,10 +79,16 @@ internal sealed class GlobalOptions
         HelpName = "FILE", Recursive = true,
     };
 
+    public Option<string?> TokenFile { get; } = new("--token-file")
+    {
+        Description = $"Authenticate with the identity provider's token in this file. Default: ${TokenFileVariable}",
+        HelpName = "FILE", Recursive = true,
+    };
+
     public Option<string?> ProfileFile { get; } = new("--profile")
     {
-        Description = "A JSON file with defaults for Endpoints, AuthorityFile, CertificateFile, KeyFile, User and "
-            + $"PasswordFile. Default: ${ProfileVariable}, then {Profile.Usual} if it exists",
+        Description = "A JSON file with defaults for Endpoints, AuthorityFile, CertificateFile, KeyFile, User, "
+            + $"PasswordFile and TokenFile. Default: ${ProfileVariable}, then {Profile.Usual} if it exists",
         HelpName = "FILE", Recursive = true,
     };
 
@@ -94,6 +100,7 @@ internal sealed class GlobalOptions
         root.Add(Key);
         root.Add(User);
         root.Add(PasswordFile);
+        root.Add(TokenFile);
         root.Add(ProfileFile);
         root.Add(Timeout);
         root.Add(Keyspace);
@@ -112,10 +119,17 @@ internal sealed class GlobalOptions
         // An explicit http:// endpoint refers to a different cluster than the profile does, so ignore the profile.
         if (endpoints.Contains("http://", StringComparison.OrdinalIgnoreCase)) profile = new Profile();
         var certificate = Of(Certificate, CertificateVariable);
-        // An explicit certificate identifies the caller, unless a user is given with equal or higher precedence
-        // (option, then environment variable, then profile).
-        var user = Given(parsed.GetValue(Certificate)) is not null ? Given(parsed.GetValue(User))
-            : Of(User, UserVariable) ?? (certificate is null ? profile.User : null);
+        // The first of the options, the environment and the profile that names any identity decides. Within it, a user
+        // or a token takes precedence over a certificate.
+        (string? Certificate, string? User, string? TokenFile)[] sources =
+        [
+            (Given(parsed.GetValue(Certificate)), Given(parsed.GetValue(User)), Given(parsed.GetValue(TokenFile))),
+            (certificate, Given(console.Environment(UserVariable)), Given(console.Environment(TokenFileVariable))),
+            (null, profile.User, profile.TokenFile),
+        ];
+        var (_, user, tokenFile) = Array.Find(sources, source => source != default);
+        if (user is not null && tokenFile is not null)
+            throw new CommandException(ExitCode.Usage, "both a user and a token file are set; specify only one");
         var passwordFile = Given(parsed.GetValue(PasswordFile));
         if (user is null && passwordFile is not null)
             throw new CommandException(ExitCode.Usage, "--password-file requires a user name; specify --user");
@@ -125,6 +139,7 @@ internal sealed class GlobalOptions
                 Of(Key, KeyVariable) ?? (certificate is null ? profile.KeyFile : null))
             {
                 User = user is null ? null : (user, new Lazy<Password>(() => PasswordOf(user))),
+                TokenFile = tokenFile,
             },
             Durations.Parse(parsed.GetValue(Timeout)!, "--timeout"), parsed.GetValue(Keyspace)!,
             parsed.GetValue(Output), parsed.GetValue(Keys)) { Connections = connections };

@@ -145,6 +145,7 @@ internal static class Kvctl
         group.Add(CertificateCommand.Build(builder));
         group.Add(UserCommand.Build(builder));
         group.Add(RoleCommand.Build(builder));
+        group.Add(IssuerCommand.Build(builder));
 
         group = new CommandGroup(root, "Set up and use tools");
         group.Add(LocalCommand.Build(builder));

@@ -18,6 +18,7 @@ internal sealed record Profile
     public string? KeyFile { get; init; }
     public string? User { get; init; }
     public string? PasswordFile { get; init; }
+    public string? TokenFile { get; init; }
 
     [JsonIgnore]
     public CredentialPaths Credentials => new(AuthorityFile, CertificateFile, KeyFile);
@@ -59,8 +60,9 @@ internal sealed record Profile
                 "KEYFILE" => profile with { KeyFile = Resolve(value) },
                 "USER" => profile with { User = value },
                 "PASSWORDFILE" => profile with { PasswordFile = Resolve(value) },
+                "TOKENFILE" => profile with { TokenFile = Resolve(value) },
                 _ => throw new JsonException($"'{member.Name}' is not a setting; expected Endpoints, AuthorityFile, "
-                    + "CertificateFile, KeyFile, User or PasswordFile"),
+                    + "CertificateFile, KeyFile, User, PasswordFile or TokenFile"),
             };
         }
         return profile;

@@ -21,8 +21,8 @@ public sealed class KvClientOptions
 
     /// <summary>
     /// The path of a PEM file with the certificate authorities (CAs) that issue the nodes' certificates, or null to use
-    /// the system's trust store. If a CA, a client certificate or <see cref="User"/> is set, the client uses TLS, and
-    /// endpoints without a scheme default to <c>https</c>.
+    /// the system's trust store. If a CA, a client certificate, a token or <see cref="User"/> is set, the client uses
+    /// TLS, and endpoints without a scheme default to <c>https</c>.
     /// </summary>
     public string? AuthorityFile { get; set; }
 
@@ -76,6 +76,19 @@ public sealed class KvClientOptions
     /// may be called concurrently. If it throws or takes more than 5 s, the client retries until the call's deadline.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? PasswordProvider { get; set; }
+
+    /// <summary>
+    /// The path of a file with a JWT of an issuer that the cluster trusts, such as the token of a Kubernetes service
+    /// account. It is an alternative to <see cref="User"/>. A changed file takes effect within a second.
+    /// </summary>
+    public string? TokenFile { get; set; }
+
+    /// <summary>
+    /// A callback that returns a JWT, as an alternative to <see cref="TokenFile"/>. It is called again when half of the
+    /// token's remaining lifetime has passed, and when a node refuses the token. It may be called concurrently. If it
+    /// throws or takes more than 5 s, the client retries until the call's deadline.
+    /// </summary>
+    public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
 
     /// <summary>
     /// The prefix of all keys and lock names, as for <see cref="KvClient.WithPrefix"/>. By default there is none.
@@ -154,7 +167,11 @@ public sealed class KvClientOptions
     internal Func<string, string> DialAddress { get; set; } = static url => url;
 
     /// <summary>The URL scheme for endpoints that do not specify a scheme.</summary>
-    internal string Scheme => HasCertificates || !string.IsNullOrEmpty(User) ? "https" : "http";
+    internal string Scheme => HasCertificates || SendsSecrets ? "https" : "http";
+
+    internal bool HasToken => !string.IsNullOrEmpty(TokenFile) || TokenProvider is not null;
+
+    internal bool SendsSecrets => HasToken || !string.IsNullOrEmpty(User);
 
     private bool HasCertificates => !string.IsNullOrEmpty(AuthorityFile) || !string.IsNullOrEmpty(CertificateFile)
         || CertificateAuthorities is not null || ClientCertificate is not null;
@@ -222,7 +239,7 @@ public sealed class KvClientOptions
         if (string.IsNullOrEmpty(DefaultKeyspace))
             throw new KvInvalidArgumentException($"{nameof(DefaultKeyspace)} is empty.");
         if (Serializer is null) throw new KvInvalidArgumentException($"{nameof(Serializer)} is null.");
-        CheckPassword();
+        CheckSecrets();
         return copy;
     }
 
@@ -230,8 +247,12 @@ public sealed class KvClientOptions
         ? value
         : throw new KvInvalidArgumentException($"{name} is {value}; it must be above 0 and at most 24 hours.");
 
-    private void CheckPassword()
+    private void CheckSecrets()
     {
+        bool[] identities = [!string.IsNullOrEmpty(User), !string.IsNullOrEmpty(TokenFile), TokenProvider is not null];
+        if (identities.Count(isSet => isSet) > 1)
+            throw new KvInvalidArgumentException(
+                $"Set only one of {nameof(User)}, {nameof(TokenFile)} and {nameof(TokenProvider)}.");
         bool[] sources = [!string.IsNullOrEmpty(Password), !string.IsNullOrEmpty(PasswordFile),
             PasswordProvider is not null];
         var count = sources.Count(isSet => isSet);

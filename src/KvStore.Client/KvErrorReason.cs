@@ -70,4 +70,22 @@ public enum KvErrorReason
     IndexNotReady = 72,
     /// <summary>The prefix has no index of this name.</summary>
     IndexNotFound = 73,
+    /// <summary>The bearer token is not a valid JWT, or lacks a required claim.</summary>
+    TokenMalformed = 100,
+    /// <summary>The bearer token is larger than 16 KiB.</summary>
+    TokenTooLarge = 101,
+    /// <summary>The bearer token has no signature.</summary>
+    TokenUnsigned = 102,
+    /// <summary>The bearer token is signed with an algorithm that is not accepted.</summary>
+    TokenAlgorithm = 103,
+    /// <summary>The signature of the bearer token is wrong.</summary>
+    TokenSignature = 104,
+    /// <summary>The issuer of the bearer token is not trusted.</summary>
+    TokenIssuer = 105,
+    /// <summary>The bearer token was issued for another audience.</summary>
+    TokenAudience = 106,
+    /// <summary>The token of an identity provider has expired or is not valid yet.</summary>
+    TokenLifetime = 107,
+    /// <summary>The key that signed the bearer token is not among its issuer's known keys.</summary>
+    TokenKeyUnknown = 108,
 }

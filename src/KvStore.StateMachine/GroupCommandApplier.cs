@@ -173,15 +173,24 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private CommandResult ChangeUsers(ChangeUsers command)
     {
         if (group != GroupId.Meta) return Refused;
-        if (command.Revision != _users.State.Revision) return new CommandResult(CommandStatus.Mismatch, default);
+        var mismatch = new CommandResult(CommandStatus.Mismatch, default);
+        if (command.Identity is null && command.Revision != _users.State.Revision) return mismatch;
+        if (command.Revocations is { } list)
+        {
+            if (list.Revision != _users.Revocations.Revision + 1) return mismatch;
+            Volatile.Write(ref _users, _users.WithRevocations(list));
+            hash.Change(StateChangeKind.UsersChanged, _users.Version, (ulong)list.Keys.Count, 0);
+            return Changed;
+        }
         if (command.EtcdAuth is { } auth)
         {
-            if (command.EtcdRevision != _users.State.EtcdRevision || !HasKeyspace(auth))
-                return new CommandResult(CommandStatus.Mismatch, default);
+            if (command.EtcdRevision != _users.State.EtcdRevision || !HasKeyspace(auth)) return mismatch;
             SetEtcdAuth(_users.State.EtcdAuth.Where(other => other.KeyspaceId != auth.KeyspaceId).Append(auth));
             return Changed;
         }
-        Volatile.Write(ref _users, _users.After(command));
+        if ((command.Identity is { } seen ? _users.WithIdentity(seen) : _users.After(command)) is not { } next)
+            return mismatch;
+        Volatile.Write(ref _users, next);
         var state = _users.State;
         hash.Change(StateChangeKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
         return Changed;

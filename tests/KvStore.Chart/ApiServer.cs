@@ -15,7 +15,7 @@ internal sealed class ApiServer : IDisposable
 
     public ApiServer(string home)
     {
-        _http = new HttpClient(Trusting($"{home}/certs/apiserver.crt"))
+        _http = new HttpClient(Trusting($"{home}/certs/root.crt"))
         {
             BaseAddress = new Uri($"https://{Host}:{Port}"),
         };

@@ -27,14 +27,18 @@ internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet)
     public async Task<KvClient> ConnectAsync(string user)
     {
         var directory = await MountAsync($"kvstore-client-{user}");
-        var options = new KvClientOptions
+        return await ConnectAsync(new KvClientOptions
         {
             AuthorityFile = $"{directory}/ca.crt", CertificateFile = $"{directory}/tls.crt",
             KeyFile = $"{directory}/tls.key",
-        };
+        });
+    }
+
+    public static async Task<KvClient> ConnectAsync(KvClientOptions options)
+    {
         if (Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes")
             options.Timeout = options.ConnectTimeout = TimeSpan.FromMinutes(1);
-        return await KvClient.ConnectAsync("https://kvstore.kvstore.svc:7101", options);
+        return await KvClient.ConnectAsync("https://kvstore.kvstore.svc.cluster.local:7101", options);
     }
 
     /// <summary>Waits until the cluster has exactly these nodes, each in the zone of its pod's machine.</summary>

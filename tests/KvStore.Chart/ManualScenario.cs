@@ -56,9 +56,12 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     {
         var (token, replicas) = (await TokenAsync(), await ReplicasAsync());
         kubelet.TakeFewestReady();
-        // The rotation needs these further values.
+        // The rotation needs further values, and the same restart also serves the section on service accounts.
+        var accounts = InstalledRelease.CommandsOf("Sign in with service accounts");
         await Shell.RunAsync($"kubectl create namespace shop; {InstalledRelease.CommandsOf("Upgrade").Single()} "
-            + $"{RotationCheck.Values} --set 'tls.clients={{shop/app}}'");
+            + $"{RotationCheck.Values} --set 'tls.clients={{shop/app}}'"
+            + accounts[0].Replace(InstalledRelease.Upgrade, ""));
+        await Shell.RunAsync(accounts[1]);
         await CheckDeliveryAsync();
         Check.Equal((6, 2), (NodeStarts, kubelet.TakeFewestReady()), "the started pods and the fewest ready ones");
         Check.Equal("2h", await Shell.RunAsync("kubectl exec kvstore-1-0 -- printenv KVSTORE_HistorySecondsKept"),
@@ -85,6 +88,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         var original = (await release.Api.SecretAsync("kvstore-client-app"))!;
         var copy = await release.Api.SecretAsync("kvstore-client-app", "/api/v1/namespaces/shop");
         Check.Equal(3, copy!.Intersect(original).Count(), "the current files in the other namespace");
+        await ServiceAccountCheck.RunAsync(release.Api);
     }
 
     private async Task<string> SizesAsync() => string.Join(' ',

@@ -34,7 +34,8 @@ internal sealed class PodNetwork(string home)
                 run(ProxyAsync(new IPEndPoint(IPAddress.Parse(address), (int)port["port"]!), (int)port["targetPort"]!,
                     () => pods().Where(pod => pod.IsReady && pod.Matches(selector))));
         }
-        await File.AppendAllTextAsync($"{home}/hosts", $"{address} {name}.{service.Text("metadata/namespace")}.svc\n");
+        var host = $"{name}.{service.Text("metadata/namespace")}.svc";
+        await File.AppendAllTextAsync($"{home}/hosts", $"{address} {host}.cluster.local {host}\n");
     }
 
     private async Task<string> CreateAsync(string pod)

@@ -28,6 +28,8 @@ public sealed class ShellTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("--user ann --password-file p", "get k", "--user ann --password-file p get k")]
     [InlineData("--user ann --password-file p", "get k --user bob", "get k --user bob")]
     [InlineData("--user ann --password-file p", "get k --cert bob.crt", "get k --cert bob.crt")]
+    [InlineData("--user ann --password-file p", "get k --token-file t", "get k --token-file t")]
+    [InlineData("--token-file t", "get k --cert bob.crt", "get k --cert bob.crt")]
     [InlineData("--ca ca.crt --cert ann.crt --key ann.key", "get k --cert bob.crt", "--ca ca.crt get k --cert bob.crt")]
     public void A_line_with_its_own_identity_inherits_no_credentials(string options, string line, string expected)
     {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { after, before, describe, test } from "node:test";
 import { Cluster, signIn } from "./cluster.js";
+import { issuer, requestToken, startProvider } from "./provider.js";
 
 /** @type {Cluster} */
 let cluster;
@@ -392,6 +394,37 @@ describe("a cluster with TLS", () => {
       await page.close();
     } finally {
       holder.kill();
+    }
+  });
+
+  test("a token of an OpenID provider signs in, also after the provider has rotated its key and failed", async () => {
+    /** @param {string} token @param {string[]} words */
+    const withToken = async (token, ...words) => {
+      await writeFile(`${cluster.directory}/token`, token);
+      return cluster.kvctl("--token-file", "token", ...words);
+    };
+    let provider = await startProvider("first");
+    try {
+      await cluster.kvctl("issuer", "trust", "sso", "--url", issuer, "--audience", "urn:kvstore");
+      await cluster.kvctl("issuer", "grant", "sso", "app", "--claim", "sub=shop", "--claim", "scope=read");
+      await once(provider.close(), "close");
+      provider = await startProvider("second");
+      const token = await requestToken("urn:kvstore", "write read");
+      assert.equal(await withToken(token, "get", "app/colour"), "blue");
+      await assert.rejects(withToken(await requestToken("urn:other", "read"), "get", "app/colour"),
+        { code: 8, stderr: /not issued for the audience 'urn:kvstore'/ });
+      await once(provider.close(), "close");
+      await cluster.kvctl("local", "restart", "1");
+
+      const page = await cluster.open("keys");
+      await page.getByLabel("Or a token").fill(token);
+      await page.keyboard.press("Enter");
+      await page.getByText("sso:shop on node 1").waitFor();
+      await listed(page).waitFor();
+      assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
+      await page.close();
+    } finally {
+      provider.close();
     }
   });
 });

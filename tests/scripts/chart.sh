@@ -49,7 +49,7 @@ clean_up() {
 }
 trap clean_up EXIT
 trap 'exit 1' INT TERM
-mkdir "$home"/{bin,exec,image,logs}
+mkdir "$home"/{bin,certs,exec,image,logs}
 
 # The API server has 10.88.0.1, pods have 10.88.N.2, and services have 10.96.0.N. Names resolve only through a file.
 ip link set lo up
@@ -93,10 +93,21 @@ export HELM_CACHE_HOME=$home/helm HELM_CONFIG_HOME=$home/helm HELM_DATA_HOME=$ho
 openssl rand -hex 16 >"$home/token"
 echo "$(cat "$home/token"),admin,admin,system:masters" >"$home/tokens.csv"
 openssl genrsa -out "$home/accounts.key" 2048 2>/dev/null
+# The pods' ca.crt has only the intermediate CA, as in a cluster below the root CA of a company.
+# certify NAME OPTION...
+certify() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" \
+    -keyout "$home/certs/$1.key" -out "$home/certs/$1.crt" "${@:2}" 2>/dev/null
+}
+certify root
+certify intermediate -CA "$home/certs/root.crt" -CAkey "$home/certs/root.key"
+certify apiserver -CA "$home/certs/intermediate.crt" -CAkey "$home/certs/intermediate.key" \
+  -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:10.88.0.1
+cat "$home/certs/intermediate.crt" >>"$home/certs/apiserver.crt"
 (umask 077; cat >"$KUBECONFIG") <<END
 apiVersion: v1
 kind: Config
-clusters: [{name: c, cluster: {server: "https://10.88.0.1:6443", certificate-authority: "$home/certs/apiserver.crt"}}]
+clusters: [{name: c, cluster: {server: "https://10.88.0.1:6443", certificate-authority: "$home/certs/root.crt"}}]
 users: [{name: u, user: {token: "$(cat "$home/token")"}}]
 contexts: [{name: c, context: {cluster: c, user: u}}]
 current-context: c
@@ -105,7 +116,8 @@ END
 start() { "${@:2}" >"$home/logs/$1" 2>&1 </dev/null & }
 start store "$server" --DataDirectory "$home/store" --DataGroups 1 --BalanceNewCluster false
 start kube-apiserver "$kubernetes_home/bin/kube-apiserver" --etcd-servers http://127.0.0.1:7101 \
-  --bind-address 10.88.0.1 --advertise-address 10.88.0.1 --secure-port 6443 --cert-dir "$home/certs" \
+  --bind-address 10.88.0.1 --advertise-address 10.88.0.1 --secure-port 6443 \
+  --tls-cert-file "$home/certs/apiserver.crt" --tls-private-key-file "$home/certs/apiserver.key" \
   --endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/24 --disable-admission-plugins TaintNodesByCondition \
   --token-auth-file "$home/tokens.csv" --authorization-mode RBAC --service-account-issuer https://10.88.0.1:6443 \
   --service-account-key-file "$home/accounts.key" --service-account-signing-key-file "$home/accounts.key"
@@ -118,7 +130,7 @@ controller=(--kubeconfig "$KUBECONFIG" --secure-port 0 --leader-elect=false --ku
 start kube-scheduler "$kubernetes_home/bin/kube-scheduler" "${controller[@]}"
 start kube-controller-manager "$kubernetes_home/bin/kube-controller-manager" "${controller[@]}" \
   --controllers statefulset,job,deployment,replicaset,disruption,garbagecollector,serviceaccount,root-ca-cert-publisher,pvc-protection \
-  --root-ca-file "$home/certs/apiserver.crt" --flex-volume-plugin-dir "$home/plugins"
+  --root-ca-file "$home/certs/intermediate.crt" --flex-volume-plugin-dir "$home/plugins"
 
 cd "$root"
 dotnet "$test_dll" "$home" "$@"

@@ -61,7 +61,15 @@ podSecurityContext: {}
 # How long a stopping node keeps serving, so that the client service stops sending connections to it first.
 shutdownDelaySeconds: 5
 
+# The nodes advertise addresses in this domain, so it must be that of the Kubernetes cluster.
 clusterDomain: cluster.local
+
+serviceAccounts:
+  # The namespaces, which must exist, whose applications authenticate with the tokens of their service accounts. Each
+  # gets the CA in the secret RELEASE-trust, and passes the network policy. The cluster trusts the issuer `kubernetes`
+  # with the audience RELEASE.NAMESPACE, and its nodes get their own tokens to fetch its keys. Only the rules of that
+  # issuer give permissions, so also revoke them when you remove a namespace.
+  namespaces: []
 
 tls:
   # Each name gets a client certificate in the secret RELEASE-client-NAME. The chart adds admin, backup and metrics.

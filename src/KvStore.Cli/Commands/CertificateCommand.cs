@@ -20,7 +20,9 @@ internal static class CertificateCommand
             Recursive = true, DefaultValueFactory = _ => "certs",
         };
         var command =
-            CommandBuilder.New("cert", "Creates and renews certificates for TLS and mutual TLS (mTLS). Works offline.",
+            CommandBuilder.New("cert",
+                "Creates, renews and revokes certificates for TLS and mutual TLS (mTLS). Only revocation needs a "
+                + "cluster.",
                 "kvctl cert create ca && kvctl cert create node 1 --host 10.0.0.1 && kvctl cert create client app");
         command.Add(directory);
         var create = CommandBuilder.New("create", "Creates a certificate and its private key.", "kvctl cert create ca");
@@ -29,6 +31,7 @@ internal static class CertificateCommand
         create.Add(CreateClient(builder, directory));
         command.Add(create);
         command.Add(Renew(builder, directory));
+        RevocationCommands.AddTo(command, builder);
         return command;
     }
 

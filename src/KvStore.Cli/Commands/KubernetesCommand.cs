@@ -32,8 +32,7 @@ internal static class KubernetesCommand
         var command = CommandBuilder.New("kubernetes",
             "Runs the jobs of the Helm chart. These commands work only in its pods.", "kvctl kubernetes roll kvstore");
         command.Add(Prepare(builder));
-        command.Add(OnRelease(builder, CommandBuilder.New("roll", DoesRoll, "kvctl kubernetes roll kvstore"),
-            (_, api, release, context, token) => new ReleaseHooks(api, release, context).RollAsync(token)));
+        command.Add(Roll(builder));
         command.Add(Renew(builder));
         command.Add(Locate(builder));
         return command;
@@ -67,6 +66,19 @@ internal static class KubernetesCommand
                 UsersOf(parsed), PublisherOf(parsed, api, release, context), token));
     }
 
+    private static Command Roll(CommandBuilder builder)
+    {
+        var accounts = new Option<bool>("--trust-service-accounts")
+        {
+            Description = "Trust the tokens of service accounts that have the audience RELEASE.NAMESPACE",
+        };
+        var command = CommandBuilder.New("roll", DoesRoll, "kvctl kubernetes roll kvstore");
+        command.Add(accounts);
+        return OnRelease(builder, command, (parsed, api, release, context, token) =>
+            new ReleaseHooks(api, release, context) { TrustsServiceAccounts = parsed.GetValue(accounts) }
+                .RollAsync(token));
+    }
+
     private static Command Renew(CommandBuilder builder)
     {
         var propagation = new Option<string?>("--propagation")
@@ -75,6 +87,12 @@ internal static class KubernetesCommand
         };
         var command = CommandBuilder.New("renew", DoesRenew, "kvctl kubernetes renew kvstore");
         command.Add(propagation);
+        var trusting = new Option<string[]>("--deliver-ca")
+        {
+            Description = "A namespace whose secret RELEASE-trust receives the CA's certificate; may be repeated",
+            HelpName = "NAMESPACE",
+        };
+        command.Add(trusting);
         return WithCertificates(builder, command, (parsed, api, release, context, token) =>
         {
             TimeSpan? pause = parsed.GetValue(propagation) is { } text ? Durations.Parse(text, propagation.Name) : null;
@@ -83,6 +101,7 @@ internal static class KubernetesCommand
                 AwaitPropagation = pause is { } time ? cancelled => Task.Delay(time, cancelled) : null,
                 Copies = [.. ClientsOf(parsed).Where(client => client.Length == 2)
                     .Select(client => (client[0], release.ClientCertificate(client[1]).Secret))],
+                TrustingNamespaces = parsed.GetValue(trusting) ?? [],
             };
             return new ReleaseHooks(api, release, context).RenewAsync(UsersOf(parsed), publisher, token);
         });
@@ -162,26 +181,28 @@ internal static class KubernetesCommand
                 + "copies the secret into that namespace",
             HelpName = "NAME",
         });
-        var domain = new Option<string>("--cluster-domain")
-        {
-            Description = "The DNS domain of the Kubernetes cluster", HelpName = "DOMAIN",
-            DefaultValueFactory = _ => "cluster.local",
-        };
-        command.Add(domain);
-        return OnRelease(builder, command, (parsed, api, release, context, token) =>
-            work(parsed, api, release with { ClusterDomain = parsed.GetValue(domain)! }, context, token));
+        return OnRelease(builder, command, work);
     }
 
     private static Command OnRelease(CommandBuilder builder, Command command, Work work)
     {
         var name = new Argument<string>("RELEASE") { Description = "The name of the Helm release" };
         command.Add(name);
+        var domain = new Option<string>("--cluster-domain")
+        {
+            Description = "The DNS domain of the Kubernetes cluster", HelpName = "DOMAIN",
+            DefaultValueFactory = _ => "cluster.local",
+        };
+        command.Add(domain);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             context.Console.ReportsProgress = true;
             using var api = KubernetesApi.InPod(context.Console);
-            await work(parsed, api, new HelmRelease(parsed.GetValue(name)!, KubernetesApi.OwnNamespace()), context,
-                token);
+            var release = new HelmRelease(parsed.GetValue(name)!, KubernetesApi.OwnNamespace())
+            {
+                ClusterDomain = parsed.GetValue(domain)!,
+            };
+            await work(parsed, api, release, context, token);
             return ExitCode.Ok;
         });
     }

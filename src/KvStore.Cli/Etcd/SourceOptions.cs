@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Net.Security;
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using KvStore.Cli.Certificates;
 using KvStore.Protocol.Text;
 using KvStore.Protocol.Tls;
 
@@ -70,25 +70,9 @@ internal sealed class SourceOptions
 
     private static SslClientAuthenticationOptions ReadTls(string? authority, string? certificate, string? key)
     {
-        var policy = new X509ChainPolicy
-        {
-            RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
-        };
-        if (authority is not null)
-        {
-            policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            policy.CustomTrustStore.AddRange(ReadCertificates("the CA file", authority));
-        }
-        var tls = new SslClientAuthenticationOptions
-        {
-            CertificateChainPolicy = policy,
-            // As in etcdctl, every CA of the file is trusted, whether it is a root or an intermediate.
-            RemoteCertificateValidationCallback = (_, presented, chain, errors) =>
-                errors != SslPolicyErrors.None && CertificateCheck.Refusal(presented, chain, errors) is { } refusal
-                    ? throw new AuthenticationException(refusal) : true,
-        };
+        var tls = ForeignServerTls.Trusting(authority is null ? [] : PemCertificates.Read("the CA file", authority));
         if (certificate is null) return tls;
-        var chain = ReadCertificates("the certificate", certificate);
+        var chain = PemCertificates.Read("the certificate", certificate);
         var keyFile = key ?? certificate;
         try
         {
@@ -103,20 +87,6 @@ internal sealed class SourceOptions
             throw Usage($"{keyFile} does not contain the unencrypted private key of {certificate}; specify the key "
                 + "with --from-key");
         }
-    }
-
-    private static X509Certificate2Collection ReadCertificates(string kind, string path)
-    {
-        var certificates = new X509Certificate2Collection();
-        try
-        {
-            certificates.ImportFromPem(InputFile.Read(kind, path, InputLimits.PemBytesMax));
-        }
-        catch (CryptographicException e)
-        {
-            throw Usage($"{kind} {path} cannot be read: {e.Message}");
-        }
-        return certificates.Count > 0 ? certificates : throw Usage($"{kind} {path} contains no PEM certificate");
     }
 
     private static Option<string?> File(string name, string description) =>

@@ -48,7 +48,7 @@ internal sealed class ShellSession(ParseResult started, CliConsole console) : ID
 
     /// <summary>
     /// Adds the shell's global options that the line does not set itself, and drops a leading "kvctl". A line that
-    /// names its own user or certificate does not inherit the credentials that belong to the shell's identity.
+    /// names its own user, token or certificate does not inherit the credentials of the shell's identity.
     /// </summary>
     public string[] WithSharedOptions(string[] words)
     {
@@ -58,7 +58,8 @@ internal sealed class ShellSession(ParseResult started, CliConsole console) : ID
         var overridden = root.Options.Where(option => parsed.GetResult(option) is { Implicit: false })
             .Select(option => option.Name).ToHashSet();
         if (overridden.Contains("--cert")) overridden.UnionWith(["--key", "--user"]);
-        if (overridden.Contains("--user")) overridden.Add("--password-file");
+        if (overridden.Overlaps(["--user", "--token-file"]))
+            overridden.UnionWith(["--user", "--password-file", "--token-file"]);
         var shared = from option in root.Options
                      where !overridden.Contains(option.Name)
                      let given = started.GetResult(option)

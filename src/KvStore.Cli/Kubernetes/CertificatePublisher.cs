@@ -16,6 +16,9 @@ internal sealed record CertificatePublisher(KubernetesApi Api, HelmRelease Relea
     /// <summary>The client secrets that are also delivered to another namespace.</summary>
     public IReadOnlyList<(string Namespace, string Secret)> Copies { get; init; } = [];
 
+    /// <summary>The namespaces that receive the CAs alone, in <see cref="HelmRelease.TrustSecret"/>.</summary>
+    public IReadOnlyList<string> TrustingNamespaces { get; init; } = [];
+
     public async Task PublishAsync(IReadOnlyList<PodCertificate> certificates, CancellationToken cancellationToken)
     {
         // Read the secrets only once, at the start. If another job changes a secret during a pause in the CA rotation,
@@ -67,6 +70,16 @@ internal sealed record CertificatePublisher(KubernetesApi Api, HelmRelease Relea
             var copy = await Secret.ReadAsync(Api, Release with { Namespace = space }, name, cancellationToken);
             if (IssuedCertificate.In(secrets.First(each => each.Certificate.Secret == name).Published).CopyTo(copy))
                 await copy.SaveAsync(cancellationToken);
+        }
+
+        var authorities = secrets[0].Published[PodCertificate.AuthorityKey];
+        foreach (var space in TrustingNamespaces)
+        {
+            var trust =
+                await Secret.ReadAsync(Api, Release with { Namespace = space }, Release.TrustSecret, cancellationToken);
+            if (trust[PodCertificate.AuthorityKey] == authorities) continue;
+            trust[PodCertificate.AuthorityKey] = authorities;
+            await trust.SaveAsync(cancellationToken);
         }
     }
 }

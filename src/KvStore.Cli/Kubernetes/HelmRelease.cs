@@ -25,6 +25,10 @@ internal sealed record HelmRelease(string Name, string Namespace)
 
     public string RecordSecret => $"{Name}-cluster";
     public string AuthoritySecret => $"{Name}-ca";
+    /// <summary>The secret that has only the CA's certificate, for applications that authenticate by token.</summary>
+    public string TrustSecret => $"{Name}-trust";
+    /// <summary>The audience of service account tokens. No other release accepts it.</summary>
+    public string Audience => $"{Name}.{Namespace}";
     public string NodeSelector => $"app.kubernetes.io/instance={Name},app.kubernetes.io/component=node";
 
     /// <summary>The name in certificates. It includes the namespace, because releases can share a CA.</summary>
@@ -45,8 +49,9 @@ internal sealed record HelmRelease(string Name, string Namespace)
 
     public string VolumeClaim(int ordinal) => $"data-{Pod(ordinal)}";
 
+    /// <summary>The client address is fully qualified, because Windows pods cannot resolve a partial name.</summary>
     public (string Client, string Peer) AddressesOf(int ordinal) =>
-        Addresses?.Invoke(ordinal) ?? ($"{HostOf(ordinal)}:7101", $"{HostOf(ordinal)}:7201");
+        Addresses?.Invoke(ordinal) ?? ($"{HostOf(ordinal)}.{ClusterDomain}:7101", $"{HostOf(ordinal)}:7201");
 
     public PodCertificate NodeCertificate(int ordinal, ulong id) =>
         new($"{Node(ordinal)}-tls", PodCertificate.NodeRole, $"{id}",

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Http.Headers;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using KvStore.Protocol.Tls;
 
 namespace KvStore.Cli.Kubernetes;
 
@@ -15,36 +15,24 @@ namespace KvStore.Cli.Kubernetes;
 /// <param name="token">Returns the current token, which the kubelet replaces during long commands.</param>
 internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisposable
 {
-    private const string Account = "/var/run/secrets/kubernetes.io/serviceaccount";
     private const int AttemptsMax = 30;
 
     public TimeSpan RetryInterval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The namespace of the pod in which the command runs.</summary>
-    public static string OwnNamespace() => File.ReadAllText($"{Account}/namespace").Trim();
+    public static string OwnNamespace() => File.ReadAllText($"{PodServiceAccount.Directory}/namespace").Trim();
 
     /// <summary>Connects with the service account of the pod in which the command runs.</summary>
     public static KubernetesApi InPod(CliConsole console)
     {
-        if (console.Environment("KUBERNETES_SERVICE_HOST") is not { Length: > 0 } host
-            || !ushort.TryParse(console.Environment("KUBERNETES_SERVICE_PORT"), out var port))
-            throw new CommandException(ExitCode.Usage, "this command runs only in the pods of the Helm chart, where "
+        var address = PodServiceAccount.ApiServerIn(console.Environment)
+            ?? throw new CommandException(ExitCode.Usage, "this command runs only in the pods of the Helm chart, where "
                 + "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are set (docs/operating/kubernetes.md)");
-        var policy = new X509ChainPolicy
+        var http = new HttpClient(PodServiceAccount.CreateHandler())
         {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
+            BaseAddress = address, Timeout = TimeSpan.FromSeconds(20),
         };
-        policy.CustomTrustStore.ImportFromPemFile($"{Account}/ca.crt");
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false, AllowAutoRedirect = false, SslOptions = { CertificateChainPolicy = policy },
-        };
-        var http = new HttpClient(handler)
-        {
-            BaseAddress = new UriBuilder(Uri.UriSchemeHttps, host, port).Uri, Timeout = TimeSpan.FromSeconds(20),
-        };
-        return new KubernetesApi(http, () => File.ReadAllText($"{Account}/token").Trim());
+        return new KubernetesApi(http, PodServiceAccount.ReadToken);
     }
 
     /// <summary>Returns null if the object does not exist.</summary>

@@ -1,5 +1,6 @@
 using KvStore.Cli.Commands;
 using KvStore.Client;
+using KvStore.Client.Users;
 
 namespace KvStore.Cli.Kubernetes;
 
@@ -7,6 +8,9 @@ namespace KvStore.Cli.Kubernetes;
 internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, CommandContext context)
 {
     private const int VotersToSpareOne = 3;
+
+    /// <summary>Whether the cluster accepts the tokens of service accounts, as the issuer "kubernetes".</summary>
+    public bool TrustsServiceAccounts { get; init; }
 
     /// <summary>Runs before Helm applies the templates, and provides all that the pods need to start.</summary>
     /// <param name="storageSize">The size of a node's volume, or null to leave the volumes alone.</param>
@@ -45,6 +49,10 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
             context.Console.Error).RunAsync(cancellationToken);
         await record.MarkBootstrappedAsync(cancellationToken);
         await ChartUsers.CreateAsync(admin.Client, cancellationToken);
+        if (TrustsServiceAccounts)
+            await admin.Client.Users.Issuers.TrustAsync(
+                new KvIssuer { Name = "kubernetes", Audience = release.Audience, IsKubernetes = true },
+                cancellationToken);
         context.Console.Error.WriteLine($"kvctl: all {record.Ordinals.Count} nodes are current and ready");
     }
 

@@ -39,7 +39,12 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
         string issuer, CancellationToken cancellationToken)
     {
         var secret = await Secret.ReadAsync(api, release, release.RecordSecret, cancellationToken);
-        if (secret.Exists) return new ReleaseRecord(release, secret);
+        if (secret.Exists)
+        {
+            var record = new ReleaseRecord(release, secret);
+            await record.UpdateClientAddressesAsync(cancellationToken);
+            return record;
+        }
         if (await NodeVolumes.ListAsync(api, release, cancellationToken) is [var claim, ..]
             && claim["metadata"] is { } kept)
             throw new CommandException(ExitCode.Error, $"the volume claim {kept["name"]} belongs to an existing "
@@ -49,7 +54,7 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
         secret[IssuerKey] = issuer;
         for (var ordinal = 1; ordinal <= replicas; ordinal++)
         {
-            var founder = $"KVSTORE_Founders__{ordinal - 1}__";
+            var founder = FounderKeyOf(ordinal);
             secret[NodeId + ordinal] = secret[founder + "NodeId"] = $"{ordinal}";
             (secret[founder + "ClientAddress"], secret[founder + "PeerAddress"]) = release.AddressesOf(ordinal);
         }
@@ -97,6 +102,23 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
     {
         secret[Join] = Endpoints;
         return secret.SaveAsync(cancellationToken);
+    }
+
+    private static string FounderKeyOf(int ordinal) => $"KVSTORE_Founders__{ordinal - 1}__";
+
+    /// <summary>
+    /// Makes the initial members' client addresses equal to those that their pods advertise, because a node otherwise
+    /// does not recognize its own entry. The addresses differ after an upgrade from 0.5.0 or a new cluster domain.
+    /// </summary>
+    private async Task UpdateClientAddressesAsync(CancellationToken cancellationToken)
+    {
+        var outdated = Ordinals
+            .Select(ordinal => (Key: FounderKeyOf(ordinal) + "ClientAddress", release.AddressesOf(ordinal).Client))
+            .Where(each => secret[each.Key] is { } stored && stored != each.Client).ToList();
+        if (outdated.Count == 0) return;
+        foreach (var (key, address) in outdated) secret[key] = address;
+        if (IsBootstrapped) secret[Join] = Endpoints;
+        await secret.SaveAsync(cancellationToken);
     }
 
     private List<int> OrdinalsWith(string prefix) =>

@@ -22,7 +22,17 @@ public sealed class KvUsers : IKvUsers
     private readonly KvClient _client;
     private readonly UserCalls _calls;
 
-    internal KvUsers(KvClient client) => (_client, _calls) = (client, new UserCalls(client));
+    internal KvUsers(KvClient client)
+    {
+        (_client, _calls) = (client, new UserCalls(client));
+        (Issuers, Revocations) = (new KvIssuers(_calls), new KvRevocations(_calls));
+    }
+
+    /// <summary>The identity providers whose tokens the cluster trusts.</summary>
+    public KvIssuers Issuers { get; }
+
+    /// <summary>The certificates that the cluster refuses.</summary>
+    public KvRevocations Revocations { get; }
 
     /// <summary>
     /// Creates the first user, with the role <c>admin</c>. From then on, the cluster requires authentication.
@@ -96,8 +106,9 @@ public sealed class KvUsers : IKvUsers
     }
 
     /// <summary>
-    /// Exports all users and roles with their password hashes, for <see cref="ImportAsync"/>. The result is empty if
-    /// there are no users. The call requires <see cref="KvAdmin.Backups"/>.
+    /// Exports all users and roles with their password hashes, and all issuers and revocations, for
+    /// <see cref="ImportAsync"/>. The result is empty if there are none. The call requires
+    /// <see cref="KvAdmin.Backups"/>.
     /// </summary>
     public async Task<byte[]> ExportAsync(CancellationToken cancellationToken = default)
     {
@@ -116,9 +127,9 @@ public sealed class KvUsers : IKvUsers
     }
 
     /// <summary>
-    /// Imports the result of <see cref="ExportAsync"/>. It replaces users and roles of the same names, except for the
-    /// caller, and keeps all others. On a cluster without users it enables authentication, like
-    /// <see cref="InitializeAsync"/>.
+    /// Imports the result of <see cref="ExportAsync"/>. It replaces users, roles and issuers of the same names, except
+    /// for the caller, keeps all others, and adds the revocations. On a cluster without users it enables
+    /// authentication, like <see cref="InitializeAsync"/>.
     /// </summary>
     public Task ImportAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default)
     {

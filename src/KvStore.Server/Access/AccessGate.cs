@@ -13,13 +13,16 @@ namespace KvStore.Server.Access;
 /// Thread-safe.
 /// </summary>
 internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions options, Func<ClusterMap?> map,
-    UserRateLimiter rateLimiter, AuditLog? audit)
+    UserRateLimiter rateLimiter, AuditLog? audit, TimeProvider wallClock)
 {
     /// <summary>Whether access control or auditing is enabled. If neither is, calls can bypass this class.</summary>
     public bool IsOn => IsGuarding || audit is { IsExplicitlyEnabled: true };
 
     /// <summary>The last user table that this node has seen, which may be arbitrarily stale.</summary>
     public UserTable LastUsers => users.Last;
+
+    /// <summary>This node's cluster map, or null if it has none yet.</summary>
+    public ClusterMap? Map => map();
 
     /// <summary>The security mode according to <see cref="LastUsers"/>.</summary>
     public SecurityMode Mode => new SecurityState(options, users.Last).Mode;
@@ -71,8 +74,11 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
         // If this node checks no permissions, return before asking for a recent user table, which would cause an
         // unnecessary call to the meta group.
         if (!IsGuarding) return null;
-        var state = users.Recent() is { } recent ? new SecurityState(options, recent)
-            : new SecurityState(options, users.Last) { IsStale = true, Map = map() };
+        var recent = users.Recent();
+        var state = new SecurityState(options, recent ?? users.Last)
+        {
+            IsStale = recent is null, Map = map(), Now = caller.Token is null ? default : wallClock.GetUtcNow(),
+        };
         return Authorizer.Refusal(state, caller, access);
     }
 
@@ -117,6 +123,10 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     }
 
     /// <summary>Returns the id of the user who owns the caller's leases and client sessions, or 0 if none.</summary>
-    public uint UserIdOf(Caller caller) =>
-        caller.Kind is CallerKind.Certificate or CallerKind.Token ? users.Last.FindUser(caller.Name)?.Id ?? 0 : 0;
+    public uint UserIdOf(Caller caller) => caller.Kind switch
+    {
+        CallerKind.Certificate or CallerKind.Token => users.Last.FindUser(caller.Name)?.Id ?? 0,
+        CallerKind.External => users.Last.FindIdentity(caller.Name)?.Id ?? 0,
+        _ => 0,
+    };
 }

@@ -1,4 +1,5 @@
 using KvStore.Protocol.V1;
+using KvStore.Server.Accounts;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
@@ -20,6 +21,10 @@ internal static class AuditSubjects
         UserRoleRequest r => $"{r.User}, role {r.Role}",
         Role r => string.Join(", ", r.Permissions.Select(Of).Prepend(r.Name))
             + (r.Admin == 0 ? "" : $", admin on {(AdminPermissions)r.Admin}"),
+        Issuer r => $"{r.Name}, {(r.Kubernetes ? "Kubernetes" : r.Url)}, audience {r.Audience}",
+        IssuerRuleRequest { Rule: { } rule } r => $"{r.Issuer}, role {rule.Role}"
+            + string.Concat(rule.Claims.Select(claim => $", {claim.Key}={claim.Value}")),
+        RevocationRequest r => CertificateRevocations.Describe(r),
         EtcdAuth r => $"keyspace {r.Keyspace}",
         AddNodeRequest r => $"node at {r.PeerAddress}",
         DrainNodeRequest r => $"node {r.NodeId}",

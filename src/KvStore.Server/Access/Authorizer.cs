@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Server.Accounts;
+using KvStore.Server.Issuers;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
@@ -36,6 +37,7 @@ internal static class Authorizer
     {
         if (state.Mode == SecurityMode.Open) return null;
         if (access.Scope == Scope.Denied) return NoRule;
+        if (access.Scope != Scope.Anybody && LapseOf(state, caller) is { } lapse) return lapse;
         if (state.IsStale && caller.Kind != CallerKind.Node
             && access.OnMetaGroupLoss != MetaGroupLossPolicy.UseLastKnownUsers)
             return StaleRefusal(state, caller, access);
@@ -49,7 +51,7 @@ internal static class Authorizer
     /// </summary>
     public static NodeError? PermissionRefusal(UserTable users, Caller caller, AccessRequest access)
     {
-        if (access.ClaimUser is { } granter && !users.IsEmpty) return ClaimRefusal(users, granter, access);
+        if (access.ClaimUser is { } granter && !users.IsEmpty) return ClaimRefusal(users, caller, granter, access);
         if (access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
         if (users.IsEmpty) return EtcdAuthorizer.RefusalWithoutClusterUsers(users, caller, access);
         if (PermissionsOf(users, caller) is { } rights) return PermissionCheck.Refusal(rights, access);
@@ -57,7 +59,8 @@ internal static class Authorizer
         {
             CallerKind.EtcdUser => EtcdAuthorizer.UserRefusal(users, caller, access),
             CallerKind.Anonymous => NotSignedIn,
-            CallerKind.Token or CallerKind.BadToken => InvalidToken,
+            CallerKind.Token or CallerKind.BadToken => caller.TokenRefusal ?? InvalidToken,
+            CallerKind.External => caller.Token!.RefusalIn(users),
             _ => new NodeError(NodeErrorCode.Unauthenticated,
                 $"the certificate was issued to '{caller.Name}', which is not a user of this cluster")
             {
@@ -84,14 +87,28 @@ internal static class Authorizer
             ? users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user) : PermissionsOf(users, caller))?.Writable(keyspace)
         ?? [];
 
-    /// <summary>Returns null unless the caller has proved to be a user of the cluster.</summary>
-    private static UserPermissions? PermissionsOf(UserTable users, Caller caller) => caller.Kind switch
+    /// <summary>Returns null unless the caller has proved to be a user of the cluster or of a trusted issuer.</summary>
+    public static UserPermissions? PermissionsOf(UserTable users, Caller caller) => caller.Kind switch
     {
         CallerKind.Certificate => users.RightsOf(caller.Name),
         CallerKind.Token when users.RightsOf(caller.Name) is { User.Password: { } password } rights
             && Tokens.StampOf(password) == caller.Stamp => rights,
+        CallerKind.External => caller.Token!.RightsIn(users),
         _ => null,
     };
+
+    /// <summary>Returns the refusal of a credential that has lapsed without any change to the user table.</summary>
+    private static NodeError? LapseOf(in SecurityState state, Caller caller)
+    {
+        if (caller.Token?.ExpiresAt <= state.Now) return TokenErrors.Expired;
+        if (!caller.IsNodeRemovedFrom(state.Map)) return null;
+        // The client of a forwarded call is not at fault, and should try another node.
+        return new NodeError(caller.IsForwarded ? NodeErrorCode.Unavailable : NodeErrorCode.Unauthenticated,
+            $"node {caller.Name} was removed from the cluster, so its certificate has no permissions")
+        {
+            Reason = NodeErrorReason.NodeRemoved,
+        };
+    }
 
     private static NodeError? StaleRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
@@ -117,7 +134,10 @@ internal static class Authorizer
         return caller is { IsForwarded: true, Kind: CallerKind.Anonymous } ? null : NoCertificate;
     }
 
-    private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest access) =>
-        users.FindUser(granter) is { } user && PermissionCheck.Refusal(users.RightsOf(user.Name)!, access) is null
-            ? null : ForeignLock;
+    /// <summary>
+    /// The roles of an issuer's identity follow from its token, so they are known only if that identity is the caller.
+    /// </summary>
+    private static NodeError? ClaimRefusal(UserTable users, Caller caller, uint granter, AccessRequest access) =>
+        (users.FindUser(granter) is { } user ? users.RightsOf(user.Name) : PermissionsOf(users, caller)) is { } rights
+        && rights.User.Id == granter && PermissionCheck.Refusal(rights, access) is null ? null : ForeignLock;
 }

@@ -1,5 +1,10 @@
+using System.Globalization;
 using Grpc.Core;
+using KvStore.Node;
+using KvStore.Raft;
 using KvStore.Server.Accounts;
+using KvStore.Server.Issuers;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Access;
 
@@ -11,6 +16,12 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
 {
     /// <summary>For a caller with a token, identifies the password with which the token was obtained.</summary>
     public ulong Stamp { get; init; }
+
+    /// <summary>The token of an <see cref="CallerKind.External"/> caller.</summary>
+    public VerifiedToken? Token { get; init; }
+
+    /// <summary>For a <see cref="CallerKind.BadToken"/> of an identity provider, the reason for refusing it.</summary>
+    public NodeError? TokenRefusal { get; init; }
 
     /// <summary>Whether another node admitted the call and forwarded it.</summary>
     public bool IsForwarded { get; init; }
@@ -40,4 +51,10 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// </summary>
     public static Caller Of(ServerCallContext context) =>
         context.GetHttpContext().Features.Get<Caller>() ?? Unidentified;
+
+    public static Caller Of(VerifiedToken token, string address) =>
+        new(CallerKind.External, token.Name, address) { Token = token };
+
+    public bool IsNodeRemovedFrom(ClusterMap? map) => Kind == CallerKind.Node && map is not null
+        && ulong.TryParse(Name, CultureInfo.InvariantCulture, out var id) && map.WasRemoved(new NodeId(id));
 }

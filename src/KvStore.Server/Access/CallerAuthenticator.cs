@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Accounts;
 using KvStore.Server.Hosting;
+using KvStore.Server.Issuers;
 using KvStore.Server.Routes;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
@@ -11,7 +12,8 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Access;
 
 /// <summary>Identifies a caller by its token or, if it has no token, by its certificate.</summary>
-internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTokens etcdTokens)
+internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTokens etcdTokens,
+    TokenAuthenticator issuedTokens)
 {
     /// <summary>
     /// The header that names the original caller of a forwarded call. It is trusted only if a node sends it.
@@ -25,29 +27,46 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
     /// </summary>
     private readonly ConditionalWeakTable<X509Certificate2, Caller> _ofConnection = [];
 
-    /// <summary>Formats a caller as the value of <see cref="Header"/>.</summary>
+    /// <summary>
+    /// Formats a caller as the value of <see cref="Header"/>. An identity provider's token takes the place of the name,
+    /// because the receiver needs its claims.
+    /// </summary>
     public static string TextOf(Caller caller) => string.Create(CultureInfo.InvariantCulture,
-        $"{(int)caller.Kind},{Uri.EscapeDataString(caller.Name)},{caller.Address},{caller.Stamp}");
+        $"{(int)caller.Kind},{Uri.EscapeDataString(caller.Token?.Text ?? caller.Name)},"
+        + $"{caller.Address},{caller.Stamp}");
 
     /// <summary>Returns the text after "Bearer ", or null if the header has another form.</summary>
     public static string? BearerTokenOf(string header) =>
         header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..] : null;
 
+    /// <summary>Returns the node or the user that a certificate names.</summary>
+    public static Caller HolderOf(X509Certificate2 certificate, string address)
+    {
+        var named = CertificateIdentity.Of(certificate);
+        return new Caller(named?.Role == CertificateIdentity.NodeRole ? CallerKind.Node : CallerKind.Certificate,
+            named?.Name ?? CommonName(certificate), address);
+    }
+
     /// <summary>Identifies the caller of a native call, whose token is in the Authorization header.</summary>
     public ValueTask<Caller> IdentifyAsync(HttpContext http) =>
         IdentifyAsync(http, BearerTokenOf(http.Request.Headers.Authorization.ToString()));
 
-    /// <param name="token">The token of a user of the cluster, or null if the caller has presented none.</param>
+    /// <param name="token">A token of the cluster or of an issuer, or null if the caller has none.</param>
     public async ValueTask<Caller> IdentifyAsync(HttpContext http, string? token)
     {
         var caller = ByCertificate(http.Connection);
         if (Router.IsForwarded(http))
         {
+            // A removed node cannot vouch for anybody, so the authorizer must see the node itself.
+            if (caller.IsNodeRemovedFrom(gate.Map)) return caller with { IsForwarded = true };
             // If the connection comes from a node, look for the original caller, because a forwarded call must never
             // get the permissions of the forwarding node.
             if (caller.Kind == CallerKind.Node)
             {
                 var original = Parse(http.Request.Headers[Header].ToString());
+                if (original is { Kind: CallerKind.External })
+                    original = await issuedTokens.IdentifyAsync(original.Name, original.Address, http.RequestAborted)
+                        .ConfigureAwait(false);
                 caller = (original ?? new Caller(CallerKind.Anonymous, "", caller.Address)) with { IsForwarded = true };
             }
             if (await etcdTokens.ReadForwardedAsync(http, caller).ConfigureAwait(false) is { } user) return user;
@@ -56,6 +75,8 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
         if (token is null || !http.HasTls()
             || await gate.ConfirmModeAsync(http.RequestAborted).ConfigureAwait(false) != SecurityMode.Users)
             return caller;
+        if (TokenVerifier.HasJwtForm(token))
+            return await issuedTokens.IdentifyAsync(token, caller.Address, http.RequestAborted).ConfigureAwait(false);
         return tokens.Read(token, gate.LastUsers) is var (name, stamp)
             ? new Caller(CallerKind.Token, name, caller.Address) { Stamp = stamp }
             : new Caller(CallerKind.BadToken, "", caller.Address);
@@ -67,9 +88,7 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
         if (certificate is not null && _ofConnection.TryGetValue(certificate, out var known)) return known;
         var address = RemoteHost.Of(connection.RemoteIpAddress) ?? "";
         if (certificate is null) return new Caller(CallerKind.Anonymous, "", address);
-        var named = CertificateIdentity.Of(certificate);
-        var caller = new Caller(named?.Role == CertificateIdentity.NodeRole ? CallerKind.Node : CallerKind.Certificate,
-            named?.Name ?? CommonName(certificate), address);
+        var caller = HolderOf(certificate, address);
         _ofConnection.AddOrUpdate(certificate, caller);
         return caller;
     }

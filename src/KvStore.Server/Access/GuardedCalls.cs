@@ -68,7 +68,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         var access = await AdmitAsync(method, rule, call.Request, call.Context).ConfigureAwait(false);
         var caller = Caller.Of(call.Context);
         using var revocable = new CancellableCall(call.Context);
-        using var registration = running.Register(() =>
+        using var registration = running.Register(caller, () =>
         {
             if (gate.Check(caller, access) is { } refusal) revocable.End(refusal);
         });

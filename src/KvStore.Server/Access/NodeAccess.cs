@@ -4,8 +4,12 @@ using KvStore.Node.Time;
 using KvStore.Server.Accounts;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
-using KvStore.Server.Routes;
+using KvStore.Server.Issuers;
 using KvStore.Server.RateLimits;
+using KvStore.Server.Routes;
+using KvStore.Server.Tls;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Access;
 
@@ -13,24 +17,30 @@ namespace KvStore.Server.Access;
 internal sealed class NodeAccess : IDisposable
 {
     private readonly RangeResolver _ranges;
+    private readonly KeyRefresher _issuerKeys;
 
     public NodeAccess(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options, ITimeSource time,
-        UserRateLimiter rateLimiter, AuditLog? audit, TimeProvider wallClock)
+        UserRateLimiter rateLimiter, AuditLog? audit, TimeProvider wallClock, NodeTls? tls = null,
+        ILoggerFactory? loggers = null)
     {
-        Gate = new AccessGate(node.Users, options, () => node.Map, rateLimiter, audit);
-        (_ranges, Running) = (ranges, new RunningCalls(node.Users));
+        Gate = new AccessGate(node.Users, options, () => node.Map, rateLimiter, audit, wallClock);
+        (_ranges, Running) = (ranges, new RunningCalls(node.Users, wallClock));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         EtcdTokens = new EtcdTokens(Gate, tokens, options);
-        Callers = new CallerAuthenticator(Gate, tokens, EtcdTokens);
+        var changes = new UserChanges(node, ranges, router, options.Tls, time);
+        _issuerKeys = new KeyRefresher(node.Users, changes, wallClock,
+            (loggers ?? NullLoggerFactory.Instance).CreateLogger<KeyRefresher>());
+        Callers = new CallerAuthenticator(Gate, tokens, EtcdTokens,
+            new TokenAuthenticator(Gate, _issuerKeys, new IdentityRecorder(Gate, changes, wallClock), wallClock));
         var signIns = new PasswordAuthenticator(Gate, node.Users, passwords);
         Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), Running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new LockAccessRules(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, Callers, signIns);
-        var changes = new UserChanges(node, ranges, router, options.Tls, time);
         EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);
         Passwords = passwords;
-        Users = new UsersService(node, Gate, changes, passwords, signIns, tokens, EtcdAccounts);
+        Users = new UsersService(node, Gate, changes, passwords, signIns, tokens, EtcdAccounts,
+            new CertificateRevocations(node, ranges, changes, tls));
     }
 
     public AccessGate Gate { get; }
@@ -51,5 +61,9 @@ internal sealed class NodeAccess : IDisposable
     public WatchAccess? ForWatches(ServerCallContext context) =>
         Gate.IsOn ? new WatchAccess(Gate, Running, _ranges, Caller.Of(context)) : null;
 
-    public void Dispose() => Running.Dispose();
+    public void Dispose()
+    {
+        Running.Dispose();
+        _issuerKeys.Dispose();
+    }
 }

@@ -5,7 +5,8 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Checks long-running calls again when the user table changes or becomes too stale to trust. Thread-safe.
+/// Checks long-running calls again when the user table changes or becomes too stale to trust, and when the caller's
+/// credential may have lapsed. Thread-safe.
 /// </summary>
 internal sealed class RunningCalls : IDisposable
 {
@@ -13,12 +14,13 @@ internal sealed class RunningCalls : IDisposable
 
     private readonly ConcurrentDictionary<Entry, bool> _calls = [];
     private readonly UserTableCache _users;
+    private readonly TimeProvider _wallClock;
     private readonly Timer _timer;
     private int _started;
 
-    public RunningCalls(UserTableCache users)
+    public RunningCalls(UserTableCache users, TimeProvider wallClock)
     {
-        _users = users;
+        (_users, _wallClock) = (users, wallClock);
         _timer = new Timer(_ => CheckAll());
     }
 
@@ -26,9 +28,9 @@ internal sealed class RunningCalls : IDisposable
     /// Registers a check until the result is disposed. <paramref name="check"/> may still be running after the
     /// disposal.
     /// </summary>
-    public IDisposable Register(Action check)
+    public IDisposable Register(Caller caller, Action check)
     {
-        var entry = new Entry(this, check);
+        var entry = new Entry(this, caller, check);
         _calls[entry] = true;
         if (Interlocked.Exchange(ref _started, 1) == 0) _timer.Change(CheckInterval, CheckInterval);
         return entry;
@@ -39,17 +41,19 @@ internal sealed class RunningCalls : IDisposable
     private void CheckAll()
     {
         if (_calls.IsEmpty) return;
-        var users = _users.Recent();
-        foreach (var (entry, _) in _calls) entry.CheckIfChanged(users);
+        var (users, now) = (_users.Recent(), _wallClock.GetUtcNow());
+        foreach (var (entry, _) in _calls) entry.CheckIfDue(users, now);
     }
 
-    private sealed class Entry(RunningCalls calls, Action check) : IDisposable
+    private sealed class Entry(RunningCalls calls, Caller caller, Action check) : IDisposable
     {
         private UserTable? _checkedWith;
 
-        public void CheckIfChanged(UserTable? users)
+        public void CheckIfDue(UserTable? users, DateTimeOffset now)
         {
-            if (Interlocked.Exchange(ref _checkedWith, users) != users || users is null) check();
+            if (Interlocked.Exchange(ref _checkedWith, users) != users || users is null
+                || caller.Token?.ExpiresAt <= now || caller.Kind == CallerKind.Node)
+                check();
         }
 
         public void Dispose() => calls._calls.TryRemove(this, out _);

@@ -16,8 +16,11 @@ internal readonly struct SecurityState(KvStoreServerOptions options, UserTable u
     /// <summary>Whether the node has lost contact with the meta group, so that the table may be outdated.</summary>
     public bool IsStale { get; init; }
 
-    /// <summary>The cluster map, or null if there is none yet. It is read only if the table is stale.</summary>
+    /// <summary>The cluster map, or null if there is none yet.</summary>
     public ClusterMap? Map { get; init; }
+
+    /// <summary>The time of the decision. It is read only for the holder of an identity provider's token.</summary>
+    public DateTimeOffset Now { get; init; }
 
     /// <summary>
     /// Whether a node with these settings checks permissions even while it knows of no users. Creating users or

@@ -15,6 +15,7 @@ using KvStore.Server.Routes;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Accounts;
 
@@ -36,11 +37,9 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             if (id != 0 && users.State.ChangeIds.Contains(id)) return;
-            // Without this check, an administrator whose permission was just revoked could grant it back.
-            var access = new AccessRequest(context.Method, scope);
-            if (!users.IsEmpty && Authorizer.PermissionRefusal(users, Caller.Of(context), access) is { } refusal)
-                throw new NodeException(refusal);
+            RequirePermission(users, context, scope);
             var change = edit(new UserEdits(users));
+            if (change.Issuers.Count > 0) ranges.Map.Require(ClusterFeature.Issuers);
             (change.Revision, change.ChangeId) = (users.State.Revision, id);
             UserRules.Check(users, change);
             if (users.IsEmpty)
@@ -52,16 +51,28 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         }
     }
 
+    /// <summary>
+    /// Checks the caller's permission at the revision that is being changed. An administrator whose permission was just
+    /// revoked could otherwise grant it back.
+    /// </summary>
+    public static void RequirePermission(UserTable users, ServerCallContext context, Scope scope)
+    {
+        var access = new AccessRequest(context.Method, scope);
+        if (!users.IsEmpty && Authorizer.PermissionRefusal(users, Caller.Of(context), access) is { } refusal)
+            throw new NodeException(refusal);
+    }
+
     private static ulong IdOf(ServerCallContext context) =>
         ulong.TryParse(context.RequestHeaders.GetValue(IdHeader) ?? "0", CultureInfo.InvariantCulture, out var id)
             ? id : throw UserRules.Invalid($"{IdHeader}: expected a decimal number below 2^64");
 
     /// <summary>Returns false if another change came first.</summary>
-    public Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
+    /// <param name="context">The call whose deadline applies, or null for a change that the node makes itself.</param>
+    public Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext? context)
     {
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change },
-            CallTimeLimit.Deadline(context, time),
+            context is null ? time.Now + CallTimeLimit.Default : CallTimeLimit.Deadline(context, time),
             CallRetry.WhenRefused, (_, result, error) =>
             {
                 if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)

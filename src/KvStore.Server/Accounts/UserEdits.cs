@@ -48,6 +48,11 @@ internal sealed class UserEdits(UserTable table)
     {
         DeletedRoles = { RoleOf(Users, name).Name },
         Users = { Users.State.Users.Where(user => user.Roles.Contains(name)).Select(user => Without(user, name)) },
+        Issuers =
+        {
+            Users.State.Issuers.Where(issuer => issuer.Rules.Any(rule => rule.Role == name))
+                .Select(issuer => WithRules(issuer, issuer.Rules.Where(rule => rule.Role != name))),
+        },
     };
 
     public ChangeUsers GrantRights(RoleRecord granted)
@@ -80,11 +85,40 @@ internal sealed class UserEdits(UserTable table)
             $"role {role.Name} does not have that permission; kvctl role list shows its permissions");
     }
 
+    /// <summary>An existing issuer keeps its rules, which make sense only for its URL and its name claim.</summary>
+    public ChangeUsers TrustIssuer(IssuerRecord issuer) => Users.FindIssuer(issuer.Name) switch
+    {
+        null => Put(issuer),
+        var old when (old.Url, old.NameClaim) == (issuer.Url, issuer.NameClaim) => Put(WithRules(issuer, old.Rules)),
+        var old => throw Exists($"the issuer {old.Name} already exists with the URL {old.Url} and the name claim "
+            + $"{old.NameClaim}; to change those, remove it first with kvctl issuer remove"),
+    };
+
+    public ChangeUsers RemoveIssuer(string name) => new() { DeletedIssuers = { IssuerOf(name).Name } };
+
+    public ChangeUsers AddRule(string issuer, IssuerRuleRecord rule) =>
+        Put(WithRules(IssuerOf(issuer), IssuerOf(issuer).Rules.Union([rule])));
+
+    public ChangeUsers RemoveRule(string issuer, IssuerRuleRecord rule) => IssuerOf(issuer).Rules.Contains(rule)
+        ? Put(WithRules(IssuerOf(issuer), IssuerOf(issuer).Rules.Except([rule])))
+        : throw Impossible($"the issuer {issuer} does not have that rule; kvctl issuer list shows its rules");
+
     /// <summary>The importing user is left unchanged, so that the import cannot lock that user out.</summary>
     public ChangeUsers Import(UsersState saved, uint importer) => new()
     {
         Users = { saved.Users.Where(user => table.FindUser(user.Name)?.Id != importer) }, Roles = { saved.Roles },
+        Issuers = { saved.Issuers },
     };
+
+    private IssuerRecord IssuerOf(string name) => Users.FindIssuer(name) ?? throw Missing("token issuer", name);
+
+    private static IssuerRecord WithRules(IssuerRecord issuer, IEnumerable<IssuerRuleRecord> rules)
+    {
+        var changed = issuer.Clone();
+        changed.Rules.Clear();
+        changed.Rules.AddRange(rules);
+        return changed;
+    }
 
     private static PermissionRecord? OnSameKeys(RoleRecord role, PermissionRecord wanted) =>
         role.Permissions.FirstOrDefault(each =>
@@ -100,4 +134,6 @@ internal sealed class UserEdits(UserTable table)
     private static ChangeUsers Put(UserRecord user) => new() { Users = { user } };
 
     private static ChangeUsers Put(RoleRecord role) => new() { Roles = { role } };
+
+    private static ChangeUsers Put(IssuerRecord issuer) => new() { Issuers = { issuer } };
 }

@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Server.Issuers;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
@@ -10,7 +11,8 @@ internal static class UserRules
 {
     public const int NameLengthMax = 128;
     /// <summary>
-    /// All users and roles must fit into one log entry and one response. This allows about 10,000 users.
+    /// All users, roles, issuers and revocations must fit into one log entry and one response. This allows about
+    /// 10,000 users.
     /// </summary>
     public const int TableBytesMax = 1 << 20;
 
@@ -28,14 +30,24 @@ internal static class UserRules
                 throw Invalid($"user {user.Name}: the password hash is malformed or has unsupported parameters");
             foreach (var role in user.Roles) RoleOf(after, role);
         }
-        if (!after.State.Users.SelectMany(user => user.Roles)
-            .Any(role => ((AdminPermissions)RoleOf(after, role).Admin).HasFlag(AdminPermissions.Users)))
+        foreach (var issuer in change.Issuers) IssuerRules.Check(issuer, after);
+        if (!AdministratorsOf(after).Any())
             throw Impossible("this change would remove the last administrator; first grant another user the admin "
                 + "permission on users");
-        if (after.State.Users.Sum(user => user.CalculateSize()) + after.State.Roles.Sum(role => role.CalculateSize())
-            > TableBytesMax)
-            throw Impossible($"users and roles would exceed their combined limit of {TableBytesMax} bytes");
+        // An issuer's new keys are stored without this check, so a deletion must be possible above the limit.
+        if (BytesOf(after) > BytesOf(before)) CheckSize(after);
     }
+
+    public static void CheckSize(UserTable table)
+    {
+        if (BytesOf(table) > TableBytesMax)
+            throw Impossible($"users and roles would exceed their combined limit of {TableBytesMax} bytes, which "
+                + "includes issuers and revocations");
+    }
+
+    /// <summary>The users who can manage users. The holders of tokens do not count, as their issuer can fail.</summary>
+    public static IEnumerable<UserRecord> AdministratorsOf(UserTable table) => table.State.Users.Where(user =>
+        user.Roles.Any(role => ((AdminPermissions)RoleOf(table, role).Admin).HasFlag(AdminPermissions.Users)));
 
     public static void Check(RoleRecord role)
     {
@@ -72,11 +84,15 @@ internal static class UserRules
 
     public static NodeException Invalid(string why) => new(new NodeError(NodeErrorCode.InvalidArgument, why));
 
-    private static void CheckName(string name, string kind)
+    public static void CheckName(string name, string kind)
     {
         if (name.Length is 0 or > NameLengthMax
             || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or '@'))
             throw Invalid($"a {kind} name must have 1 to {NameLengthMax} characters, which may be ASCII letters, "
                 + "digits and . _ - @");
     }
+
+    private static int BytesOf(UserTable table) =>
+        table.State.Users.Sum(user => user.CalculateSize()) + table.State.Roles.Sum(role => role.CalculateSize())
+        + table.State.Issuers.Sum(issuer => issuer.CalculateSize()) + table.Revocations.CalculateSize();
 }

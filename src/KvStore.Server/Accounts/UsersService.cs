@@ -3,6 +3,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
+using KvStore.Server.Issuers;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Protos.Commands;
@@ -15,7 +16,8 @@ namespace KvStore.Server.Accounts;
 /// Implements kvstore.v1.Users. Calls are never forwarded, so a password never leaves the node that received it.
 /// </summary>
 internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges changes, Passwords passwords,
-    PasswordAuthenticator signIns, Tokens tokens, EtcdAccounts etcd) : Users.UsersBase
+    PasswordAuthenticator signIns, Tokens tokens, EtcdAccounts etcd, CertificateRevocations revocations)
+    : Users.UsersBase
 {
     public override Task<SignInResponse> SignIn(SignInRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
@@ -32,8 +34,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) =>
         ReadAsync(context, users => new WhoAmIResponse
         {
-            User = Caller.Of(context) is { Kind: not CallerKind.Node } caller && users.FindUser(caller.Name) is { } user
-                ? ToProto(user) : null,
+            User = Authorizer.PermissionsOf(users, Caller.Of(context)) is { } rights ? ToProto(rights.User) : null,
         });
 
     public override Task<ListUsersResponse> List(ListUsersRequest request, ServerCallContext context) =>
@@ -41,6 +42,12 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         {
             Users = { users.State.Users.Select(ToProto) },
             Roles = { users.State.Roles.Prepend(UserTable.Admin).Select(ToProto) },
+            Issuers = { users.State.Issuers.Select(IssuerMessages.ToProto) },
+            RevokedKeys =
+            {
+                users.Revocations.Keys.Select(
+                    key => new RevokedKey { KeyHash = key.KeyHash, Name = key.Name, IsNode = key.IsNode }),
+            },
         });
 
     public override Task<ExportedUsers> Export(ExportUsersRequest request, ServerCallContext context) =>
@@ -48,22 +55,26 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         {
             Content = new UsersState
             {
-                Users = { users.State.Users }, Roles = { users.State.Roles },
+                Users = { users.State.Users }, Roles = { users.State.Roles }, Issuers = { users.State.Issuers },
+                Revocations = users.Revocations.Keys.Count > 0 ? new() { Keys = { users.Revocations.Keys } } : null,
                 EtcdAuth = { users.State.EtcdAuth.Select(EtcdAuthConverter.Exported) },
             }.ToByteString(),
         });
 
     /// <summary>
-    /// Imports users and roles. The cluster's users are imported after those of etcd keyspaces, because importing them
-    /// may lock the caller out.
+    /// Imports users and roles. The cluster's users come last, because importing them may lock the caller out, and
+    /// would give their permissions to certificates that are not revoked yet.
     /// </summary>
     public override Task<UsersChanged> Import(ExportedUsers request, ServerCallContext context) =>
         AnswerAsync(async () =>
         {
             var saved = Saved(request);
+            if (saved.Revocations is { } list) await revocations.AddAsync(list.Keys, context).ConfigureAwait(false);
             foreach (var auth in saved.EtcdAuth)
                 await etcd.ImportIfExistsAsync(auth, context).ConfigureAwait(false);
-            if (request.Content.IsEmpty || saved is { EtcdAuth.Count: > 0, Users.Count: 0 }) return new UsersChanged();
+            if (request.Content.IsEmpty
+                || saved is { Users.Count: 0 } and ({ EtcdAuth.Count: > 0 } or { Revocations: not null }))
+                return new UsersChanged();
             return await ChangeAsync(context, edits => edits.Import(saved, gate.UserIdOf(Caller.Of(context))))
                 .ConfigureAwait(false);
         });
@@ -115,10 +126,52 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     public override Task<UsersChanged> RevokeRights(Role request, ServerCallContext context) =>
         ChangeAsync(context, edits => edits.RevokeRights(RecordOf(request)));
 
-    private Task<UsersChanged> ChangeAsync(ServerCallContext context, Func<UserEdits, ChangeUsers> edit,
-        Scope scope = Scope.Users) => AnswerAsync(async () =>
+    public override async Task<UsersChanged> TrustIssuer(Issuer request, ServerCallContext context)
     {
-        await changes.MakeAsync(context, scope, edit).ConfigureAwait(false);
+        var issuer = await AnswerAsync(() => WithKeysAsync(IssuerMessages.RecordOf(request), context))
+            .ConfigureAwait(false);
+        return await ChangeAsync(context, edits => edits.TrustIssuer(issuer)).ConfigureAwait(false);
+    }
+
+    public override Task<UsersChanged> RemoveIssuer(NameRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.RemoveIssuer(request.Name));
+
+    public override Task<UsersChanged> AddIssuerRule(IssuerRuleRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.AddRule(request.Issuer, IssuerMessages.RecordOf(request.Rule)));
+
+    public override Task<UsersChanged> RemoveIssuerRule(IssuerRuleRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.RemoveRule(request.Issuer, IssuerMessages.RecordOf(request.Rule)));
+
+    public override Task<UsersChanged> RevokeCertificate(RevocationRequest request, ServerCallContext context) =>
+        EnforceAsync(context, () => revocations.AddAsync([CertificateRevocations.RecordOf(request)], context));
+
+    public override Task<UsersChanged> UnrevokeCertificate(RevocationRequest request, ServerCallContext context) =>
+        EnforceAsync(context, () => revocations.RemoveAsync(CertificateRevocations.RecordOf(request), context));
+
+    private async Task<IssuerRecord> WithKeysAsync(IssuerRecord issuer, ServerCallContext context)
+    {
+        // Without users, the change is refused later, and the node must not contact a server for just any caller.
+        if (issuer.Keys.Count > 0
+            || await gate.ConfirmModeAsync(context.CancellationToken).ConfigureAwait(false) != SecurityMode.Users)
+            return issuer;
+        try
+        {
+            // Give up before the call's deadline, so that the caller learns the cause.
+            return await KeyDiscovery.FetchAsync(issuer, CallTimeLimit.Left(context) * 0.8, context.CancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            throw UserRules.Impossible($"the keys of the issuer {issuer.Name} cannot be fetched: {e.Message}");
+        }
+    }
+
+    private Task<UsersChanged> ChangeAsync(ServerCallContext context, Func<UserEdits, ChangeUsers> edit,
+        Scope scope = Scope.Users) => EnforceAsync(context, () => changes.MakeAsync(context, scope, edit));
+
+    private Task<UsersChanged> EnforceAsync(ServerCallContext context, Func<Task> change) => AnswerAsync(async () =>
+    {
+        await change().ConfigureAwait(false);
         // Refresh the cached user table, so that this node enforces the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
         return new UsersChanged();

@@ -50,6 +50,7 @@ internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, 
     {
         CallerKind.Certificate => "certificate",
         CallerKind.Token => "password",
+        CallerKind.External => "token",
         CallerKind.Node => "node",
         CallerKind.EtcdUser => "etcd",
         _ => "nothing",

@@ -52,6 +52,8 @@ internal static class EtcdErrors
             (NodeErrorCode.DeadlineExceeded, _) =>
                 HasOwnDeadline(context) ? EtcdError.DeadlineExceeded : EtcdError.TimedOut,
             (NodeErrorCode.PermissionDenied, _) or (_, NodeErrorReason.UnknownUser) => EtcdError.PermissionDenied,
+            // This error makes a client sign in again, also if its JWT comes from the etcd that it used before.
+            (_, >= NodeErrorReason.TokenMalformed and <= NodeErrorReason.TokenKeyUnknown) => EtcdError.InvalidAuthToken,
             (NodeErrorCode.Unauthenticated, _) => EtcdError.UserNameEmpty,
             (NodeErrorCode.TokenExpired, _) => EtcdError.InvalidAuthToken,
             _ => null,

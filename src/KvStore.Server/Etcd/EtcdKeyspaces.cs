@@ -49,9 +49,7 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
     /// </summary>
     private string? NameOfUser(Caller caller)
     {
-        if (caller.Kind is not (CallerKind.Certificate or CallerKind.Token)
-            || gate.LastUsers.RightsOf(caller.Name) is not { } rights)
-            return null;
+        if (Authorizer.PermissionsOf(gate.LastUsers, caller) is not { } rights) return null;
         string? named = null;
         foreach (var keyspace in ranges.Map.Keyspaces)
         {

@@ -58,11 +58,10 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
             {
                 await _routes[route.Name](call, context).ConfigureAwait(false);
             }
-            catch (Exception e) when (call.IsTokenRevoked
+            catch (Exception e) when (call.TokenRefusal is { } refusal
                 && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
             {
-                throw new NodeException(
-                    Authorizer.InvalidToken with { OutcomeUnknown = Problem.MayWrite(http.Request) });
+                throw new NodeException(refusal with { OutcomeUnknown = Problem.MayWrite(http.Request) });
             }
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested

@@ -23,8 +23,6 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
     private ReadOnlyMemory<byte> _body;
     private KvClient? _client;
     private CancellationTokenSource? _ended;
-    // It is not disposed, because the check of the token may still run after the request has finished.
-    private CancellationTokenSource? _tokenRevoked;
     private IDisposable? _tokenCheck;
 
     public HttpContext Http => http;
@@ -37,8 +35,8 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
     public CancellationToken Ended => (_ended ??=
         CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, backend.Stopping, MonitorToken())).Token;
 
-    /// <summary>Whether a change to the caller's user has invalidated the token and cancelled this request.</summary>
-    public bool IsTokenRevoked => _tokenRevoked is { IsCancellationRequested: true };
+    /// <summary>If the caller's token has become invalid and has cancelled this request, the error for that.</summary>
+    public NodeError? TokenRefusal { get; private set; }
 
     public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() =>
         _body = await RequestBody.ReadAsync(http, bodyBytesMax).ConfigureAwait(false);
@@ -109,16 +107,20 @@ internal sealed class HttpCall(HttpContext http, RouteContext context, RequestTa
 
     /// <summary>
     /// Returns a cancellation token that is cancelled when the caller's bearer token becomes invalid. The SDK client
-    /// retries that error, because it expects to sign in again, but only the HTTP client has the password.
+    /// retries that error, because it expects to sign in again, but only the HTTP client can get a new token.
     /// </summary>
     private CancellationToken MonitorToken()
     {
-        if (http.Features.Get<Caller>() is not { Kind: CallerKind.Token } caller) return CancellationToken.None;
-        var revoked = _tokenRevoked = new CancellationTokenSource();
+        if (http.Features.Get<Caller>() is not { Kind: CallerKind.Token or CallerKind.External } caller)
+            return CancellationToken.None;
+        // It is not disposed, because the check of the token may still run after the request has finished.
+        var revoked = new CancellationTokenSource();
         var access = new AccessRequest(target.Original, Scope.User);
-        _tokenCheck = backend.Running.Register(() =>
+        _tokenCheck = backend.Running.Register(caller, () =>
         {
-            if (backend.Gate.Check(caller, access) is { Code: NodeErrorCode.TokenExpired }) _ = revoked.CancelAsync();
+            if (backend.Gate.Check(caller, access) is not { Code: NodeErrorCode.TokenExpired } refusal) return;
+            TokenRefusal = refusal;
+            _ = revoked.CancelAsync();
         });
         return revoked.Token;
     }

@@ -15,7 +15,7 @@ internal sealed record AdmissionResponse(AdmissionOutcome Outcome, string Reason
     public static AdmissionResponse Of(Status status) => new(status.StatusCode switch
     {
         StatusCode.NotFound => AdmissionOutcome.AwaitingOperator,
-        StatusCode.FailedPrecondition => AdmissionOutcome.Refused,
+        StatusCode.FailedPrecondition or StatusCode.Unauthenticated => AdmissionOutcome.Refused,
         StatusCode.InvalidArgument => AdmissionOutcome.Invalid,
         StatusCode.Unimplemented => AdmissionOutcome.Unsupported,
         _ => AdmissionOutcome.Undecided,

@@ -132,8 +132,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         ServeAsync(context, async () =>
         {
             var id = new NodeId(request.NodeId);
-            if (node.Map is { } known && id > NodeId.None && id <= known.LastNode && known.Find(id) is null)
-                return new RemoveNodeResponse();
+            if (node.Map?.WasRemoved(id) == true) return new RemoveNodeResponse();
             if (!request.Drain && node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
             {
                 throw new NodeException(

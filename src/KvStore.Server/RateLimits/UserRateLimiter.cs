@@ -67,7 +67,8 @@ internal sealed class UserRateLimiter(ITimeSource time)
     }
 
     private UserTokenBucket? BucketOf(Caller caller) =>
-        caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
+        !caller.IsForwarded
+        && caller.Kind is CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser or CallerKind.External
             ? _table?.BucketOf(BucketName(caller)) : null;
 
     /// <summary>

@@ -37,6 +37,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private const int ResponseBytesMax = 1 << 30;
 
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
+    /// <summary>The node of each key that a channel has been presented with.</summary>
+    private readonly ConcurrentDictionary<string, NodeId> _presentedKeys = [];
     private readonly PreferredNodes _guesses = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
@@ -154,6 +156,17 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         foreach (var channel in _channels.Values) channel.Dispose();
     }
 
+    /// <summary>Closes the channels that may be connected to the holder of a revoked key.</summary>
+    public void CloseRevokedChannels()
+    {
+        foreach (var (key, id) in _presentedKeys)
+        {
+            if (!tls!.Revoked.Contains(key) || !_presentedKeys.TryRemove(key, out _)) continue;
+            foreach (var way in _channels.Keys.Where(way => way.Node == id))
+                if (_channels.TryRemove(way, out var channel)) channel.Dispose();
+        }
+    }
+
     /// <summary>
     /// Returns the channel to a node, or null if its address is unknown. Every forwarded call goes through it, so this
     /// is the only place that knows how calls travel between nodes.
@@ -196,7 +209,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
-            hasTls ? tls!.ClientTo(id) : null, new ForwardedResponses(), () => _clusterId, source: Source,
+            hasTls ? tls!.ClientTo(id, presented: key => _presentedKeys[key] = id) : null, new ForwardedResponses(),
+            () => _clusterId, source: Source,
             streamWindow: new ConnectionMemory(node.MemoryPlan.LimitBytes).ForwardedWindowBytes);
 }
 

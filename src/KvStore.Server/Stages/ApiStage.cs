@@ -48,9 +48,10 @@ internal sealed class ApiStage : IAsyncDisposable
             _metrics.DescribeStalls(instruments.Stalls);
             var router =
                 _opened.Add(new Router(node, time, ports.Tls, transport.TakesTls) { Source = ports.Relay?.Source });
+            if (ports.Tls is { } tls) tls.Revoked.Changed += router.CloseRevokedChannels;
             var ranges = new RangeResolver(node);
-            _access = _opened.Add(
-                new NodeAccess(node, ranges, router, options, time, rateLimiter, audit, environment.WallClock));
+            _access = _opened.Add(new NodeAccess(node, ranges, router, options, time, rateLimiter, audit,
+                environment.WallClock, ports.Tls, environment.Loggers));
             var calls = new CallRecorder(instruments.Slow, time);
             var load = _opened.Add(new LoadHistory(instruments.Operations, () => disk.Free(), time));
             var monitoring = Protocol.V1.Monitoring.BindService(new MonitoringService(_metrics.Reader, load));
@@ -122,6 +123,7 @@ internal sealed class ApiStage : IAsyncDisposable
         if (!_environment.Options.ConsoleEnabled) return null;
         var gate = _access.Gate;
         var policy = new ConsolePolicy(_environment.Options, () => !gate.LastUsers.IsEmpty);
-        return new ConsoleEndpoints(policy, new ConsoleSessions(_node, gate, policy), _api.Pipeline, _api.Nested);
+        var sessions = new ConsoleSessions(_node, gate, _access.Callers, policy);
+        return new ConsoleEndpoints(policy, sessions, _api.Pipeline, _api.Nested);
     }
 }

@@ -41,6 +41,7 @@ internal sealed class PortsStage : IAsyncDisposable
         try
         {
             Tls = _opened.Add(NodeTls.Open(_options, environment.Loggers, environment.WallClock));
+            Tls?.Revoked.Follow(() => node()?.Users.Last);
             sockets.Bind(_options.ClientListenSetting, _options.ClientEndPoint);
             foreach (var endPoint in _options.EtcdEndPoints) sockets.Bind(nameof(_options.EtcdPorts), endPoint);
             sockets.Bind(nameof(_options.HttpAddress), _options.HttpEndPoint);
@@ -153,6 +154,7 @@ internal sealed class PortsStage : IAsyncDisposable
             ConnectTimeout = TimeSpan.FromMilliseconds(Math.Max(500, _options.ElectionTimeoutMinMilliseconds)),
             SilenceMax = TimeSpan.FromMilliseconds(Math.Max(2000, 2 * _options.ElectionTimeoutMaxMilliseconds)),
             ClusterVersion = () => node()?.Map?.ClusterVersion ?? ClusterVersions.First,
+            WasRemoved = peer => node()?.Map?.WasRemoved(peer) == true,
             CompressesFor = peer =>
                 _compressesBetweenRegions && node() is { Map: { } map } self
                 && map.Find(self.Id) is { Region.Length: > 0 } from && map.Find(peer) is { Region.Length: > 0 } to

@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Node;
+using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
@@ -28,7 +31,7 @@ internal sealed class NodeTls : IDisposable
                 Path(nameof(options.TlsKeyFile), options.TlsKeyFile));
         _source =
             new CredentialSource(files, CredentialUse.Server | CredentialUse.Client, RefuseOwn, logger, clock);
-        Connections = new TrustedConnections(_source);
+        Connections = new TrustedConnections(_source, Revoked);
 
         string? RefuseOwn(Credentials credentials)
         {
@@ -47,6 +50,10 @@ internal sealed class NodeTls : IDisposable
     public bool Required { get; }
 
     public TrustedConnections Connections { get; }
+
+    public RevokedKeys Revoked { get; } = new();
+
+    public string OwnKeyHash => RevokedKeys.HashOf(_source.Current.Certificate!);
 
     public DateTimeOffset Ends => _source.Current.Ends!.Value;
 
@@ -94,7 +101,8 @@ internal sealed class NodeTls : IDisposable
         {
             if (certificate is null && callers == CallerCertificate.Optional) return true;
             if ((CertificateCheck.Refusal(certificate, chain, errors)
-                ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))) is not { } refusal)
+                ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))
+                ?? Revoked.Refusal((X509Certificate2)certificate!)) is not { } refusal)
                 return true;
             if (certificate is null) refusal += "; clients can sign in with only a password after kvctl user init";
             TlsLogMessages.CallerRefused(_logger, RemoteHost.Of((remote as IPEndPoint)?.Address) ?? "?", refusal);
@@ -107,8 +115,36 @@ internal sealed class NodeTls : IDisposable
     /// Returns the TLS settings for connecting to a node. Its certificate must name its node id, and its address is not
     /// checked.
     /// </summary>
-    public ClientTls ClientTo(NodeId node, Action<string>? refused = null) =>
-        new(_source, certificate => RefuseNode(certificate, node), refused);
+    /// <param name="presented">Receives the key hash of the node's certificate, even if that key is revoked.</param>
+    public ClientTls ClientTo(NodeId node, Action<string>? refused = null, Action<string>? presented = null) =>
+        new(_source, certificate =>
+        {
+            if (RefuseNode(certificate, node) is { } refusal) return refusal;
+            presented?.Invoke(RevokedKeys.HashOf(certificate));
+            return Revoked.Refusal(certificate);
+        }, refused);
+
+    /// <summary>
+    /// Returns the key hash of the certificate that a node uses now, or null if no handshake with the node succeeds.
+    /// Open connections cannot show that, because they outlive the renewal of a certificate.
+    /// </summary>
+    public async Task<string?> ProbeKeyHashAsync(NodeId node, string clientAddress, TimeSpan timeout)
+    {
+        if (!Uri.TryCreate($"tcp://{clientAddress}", UriKind.Absolute, out var address)) return null;
+        using var limit = new CancellationTokenSource(timeout);
+        try
+        {
+            using var stream = new SslStream(await NodeChannel
+                .ConnectAsync(new DnsEndPoint(address.IdnHost, address.Port), limit.Token).ConfigureAwait(false));
+            await stream.AuthenticateAsClientAsync(ClientTo(node).Options(), limit.Token).ConfigureAwait(false);
+            return RevokedKeys.HashOf((X509Certificate2)stream.RemoteCertificate!);
+        }
+        catch (Exception e) when (e is SocketException or IOException or AuthenticationException
+            or OperationCanceledException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Returns the TLS settings for connecting to a node of this cluster whose id is not known.</summary>
     public ClientTls ClientToAny() => new(_source, certificate =>
@@ -126,7 +162,11 @@ internal sealed class NodeTls : IDisposable
     /// <inheritdoc cref="CredentialSource.Look"/>
     internal void Look() => _source.Look();
 
-    public void Dispose() => _source.Dispose();
+    public void Dispose()
+    {
+        Revoked.Dispose();
+        _source.Dispose();
+    }
 
     /// <summary>
     /// Refuses a certificate of another cluster, since one CA may sign for several clusters. A client certificate

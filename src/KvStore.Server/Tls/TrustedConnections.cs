@@ -1,22 +1,25 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
 
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// Closes the connections whose remote certificate was issued by a CA that is no longer trusted. The certificate is
-/// validated only in the handshake, and a connection can last for months. Thread-safe.
+/// Closes the connections whose remote certificate was revoked, or was issued by a CA that is no longer trusted. The
+/// certificate is validated only in the handshake, and a connection can last for months. Thread-safe.
 /// </summary>
 internal sealed class TrustedConnections
 {
     private readonly CredentialSource _source;
-    /// <summary>The certificate chain of each connection, from the leaf to the root.</summary>
-    private readonly ConcurrentDictionary<Connection, ChainLink[]> _open = [];
+    private readonly RevokedKeys _revoked;
+    /// <summary>The certificate chain of each connection, from the leaf to the root, and the leaf's key.</summary>
+    private readonly ConcurrentDictionary<Connection, (ChainLink[] Chain, string KeyHash)> _open = [];
 
-    public TrustedConnections(CredentialSource source)
+    public TrustedConnections(CredentialSource source, RevokedKeys revoked)
     {
-        _source = source;
+        (_source, _revoked) = (source, revoked);
+        revoked.Changed += EndWithdrawn;
         source.Changed += EndWithdrawn;
     }
 
@@ -26,9 +29,12 @@ internal sealed class TrustedConnections
 
     private void EndWithdrawn()
     {
-        foreach (var (connection, chain) in _open)
-            if (!_source.Current.Trusts(chain)) connection.End();
+        foreach (var (connection, (chain, keyHash)) in _open)
+            if (!Trusts(chain, keyHash)) connection.End();
     }
+
+    private bool Trusts(ChainLink[] chain, string keyHash) =>
+        _source.Current.Trusts(chain) && !_revoked.Contains(keyHash);
 
     /// <summary>A tracked connection, from before its handshake until it is disposed.</summary>
     internal sealed class Connection(TrustedConnections all, Action end) : IDisposable
@@ -37,20 +43,21 @@ internal sealed class TrustedConnections
         public RemoteCertificateValidationCallback? Noting(RemoteCertificateValidationCallback? accepts) =>
             accepts is null ? null : (sender, certificate, chain, errors) =>
                 accepts(sender, certificate, chain, errors)
-                && (certificate is null || Note(ChainLink.Of(chain!)));
+                && (certificate is null || Note(ChainLink.Of(chain!), (X509Certificate2)certificate));
 
         public void End() => end();
 
         public void Dispose() => all._open.TryRemove(this, out _);
 
         /// <summary>
-        /// Registers the chain before checking it. If a CA is removed concurrently, either this check fails or
+        /// Registers the chain before checking it. If the trust is withdrawn concurrently, either this check fails or
         /// <see cref="EndWithdrawn"/> finds the connection.
         /// </summary>
-        private bool Note(ChainLink[] chain)
+        private bool Note(ChainLink[] chain, X509Certificate2 leaf)
         {
-            all._open[this] = chain;
-            return all._source.Current.Trusts(chain);
+            var keyHash = RevokedKeys.HashOf(leaf);
+            all._open[this] = (chain, keyHash);
+            return all.Trusts(chain, keyHash);
         }
     }
 }

@@ -54,6 +54,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// </summary>
     internal TimeSpan IdleCheck { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>Whether a node has been removed from the cluster.</summary>
+    internal Func<NodeId, bool> WasRemoved { get; init; } = static _ => false;
+
     /// <summary>The time after which an unanswered connection attempt is abandoned and retried.</summary>
     internal TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
@@ -396,6 +399,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 isCounted = true;
                 traffic?.CountReceived(body.Length);
                 var frame = frames.IsCompressed ? decompressor.Decode(body) : PeerFrame.Parser.ParseFrom(body);
+                // Calls read and write keys. A removed node's Raft messages pass, so that it learns of its removal.
+                if (tls is not null && frame.Calls.Count > 0 && WasRemoved(from)) frame.Calls.Clear();
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);

@@ -14,7 +14,7 @@ internal sealed class ConsoleEndpoints
     private const string ApiPath = "/console/api/";
     /// <summary>
     /// The size limit for the body of a read-only call. It is small because such a body is parsed before
-    /// authentication, and contains at most two keys or a password.
+    /// authentication, and contains at most two keys, a password or a token.
     /// </summary>
     private const int ReadBytesMax = 64 << 10;
     private const int WriteBytesMax = 8 << 20;
@@ -30,8 +30,9 @@ internal sealed class ConsoleEndpoints
     {
         ["session"] = (ConsoleAccessLevel.Nothing, r =>
             r.SendAsync(r.Sessions.DescribeAsync(r.Http, r.Calls), Json.SessionView)),
-        ["sign-in"] = (ConsoleAccessLevel.Nothing, r =>
-            r.Sessions.SignInAsync(r.Http, r.Calls, r.Query.Name, r.Query.Password)),
+        ["sign-in"] = (ConsoleAccessLevel.Nothing, r => r.Query.Token is { } token
+            ? r.Sessions.SignInAsync(r.Http, token.Trim())
+            : r.Sessions.SignInAsync(r.Http, r.Calls, r.Query.Name, r.Query.Password)),
         ["sign-out"] = (ConsoleAccessLevel.Nothing, r => r.Sessions.SignOutAsync(r.Http)),
         ["overview"] = (ConsoleAccessLevel.Nothing, r =>
             r.SendAsync(ClusterOverview.ReadAsync(r.Calls), Json.OverviewView)),

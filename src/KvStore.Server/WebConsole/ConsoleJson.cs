@@ -17,10 +17,12 @@ namespace KvStore.Server.WebConsole;
 /// <param name="Prefix">The key prefix of the application that owns a queue.</param>
 /// <param name="Id">The dead letter to change.</param>
 /// <param name="All">Whether to change all dead letters of the queue instead.</param>
+/// <param name="Token">An identity provider's token, to sign in without a name and a password.</param>
 internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<byte> Key = default,
     ReadOnlyMemory<byte> From = default, byte[]? Value = null, ulong Revision = 0, string Name = "",
     string Password = "", ulong? TtlMs = null, ulong? Node = null, TopOrder Order = TopOrder.Operations,
-    ClusterEventKind? Kind = null, ushort Minutes = 15, string Prefix = "", string Id = "", bool All = false);
+    ClusterEventKind? Kind = null, ushort Minutes = 15, string Prefix = "", string Id = "", bool All = false,
+    string? Token = null);
 
 /// <summary>The JSON of the console's API, which Assets/types.d.ts mirrors. Bytes are base64.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectNullableAnnotations = true,

@@ -14,7 +14,7 @@ internal sealed record ConsoleRequest(HttpContext Http, ConsoleQuery Query, Cons
 
     /// <inheritdoc cref="ConsoleSessions.ReadableAsync"/>
     public Task<IReadOnlyList<KeyBounds>> ReadableAsync() =>
-        Sessions.ReadableAsync(Calls, Query.Keyspace);
+        Sessions.ReadableAsync(Http, Calls, Query.Keyspace);
 
     public async Task SendAsync<T>(Task<T> result, JsonTypeInfo<T> type) =>
         await Http.Response.WriteAsJsonAsync(await result.ConfigureAwait(false), type).ConfigureAwait(false);

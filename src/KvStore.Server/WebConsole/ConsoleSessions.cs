@@ -1,8 +1,10 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
+using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -14,23 +16,40 @@ internal sealed record SessionView(ulong Node, string? User, bool MaySignOut, bo
     string? WhyKeysAreHidden, string? WhyReadOnly, string[] Keyspaces);
 
 /// <summary>Keeps a signed-in user's token in a cookie, and describes that user's permissions.</summary>
-internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolicy policy)
+internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthenticator callers, ConsolePolicy policy)
 {
+    private const string SignInPath = "/console/api/sign-in";
+
+    /// <summary>An identity provider's token can be larger than a browser allows for one cookie.</summary>
+    private static readonly ChunkingCookieManager Cookies = new();
+
     // Browsers send a cookie to all ports of a host, so each cluster uses its own cookie name.
     private readonly string _cookie = $"__Host-kvstore-{Convert.ToHexStringLower(node.ClusterId.Span)}";
 
-    public string? TokenOf(HttpContext http) => http.Request.Cookies[_cookie];
+    public string? TokenOf(HttpContext http) => Cookies.GetRequestCookie(http, _cookie);
 
     public async Task SignInAsync(HttpContext http, ConsoleCalls calls, string name, string password)
     {
         var response = await calls.Users.SignInAsync(new() { Name = name, Password = password }, ConsoleCalls.Options);
-        http.Response.Cookies.Append(_cookie, response.Token, Cookie(TimeSpan.FromMilliseconds(response.TtlMs)));
-        http.Response.StatusCode = StatusCodes.Status204NoContent;
+        Keep(http, response.Token, TimeSpan.FromMilliseconds(response.TtlMs));
+    }
+
+    /// <summary>Signs in with an identity provider's token. The session lasts until that token expires.</summary>
+    public async Task SignInAsync(HttpContext http, string token)
+    {
+        var caller = await callers.IdentifyAsync(http, token).ConfigureAwait(false);
+        if (caller.Token is null && caller.TokenRefusal is null)
+            throw new ConsoleRefusedException(StatusCodes.Status401Unauthorized,
+                "Expected a JWT of a trusted issuer. Tokens need TLS and a cluster with users.");
+        var access = new AccessRequest(SignInPath, Scope.User) { Subject = caller.Name };
+        if (await gate.DecideAsync(caller, access, http.RequestAborted).ConfigureAwait(false) is { } refusal)
+            throw Errors.ToRpc(refusal);
+        Keep(http, token, maxAge: null);
     }
 
     public Task SignOutAsync(HttpContext http)
     {
-        http.Response.Cookies.Delete(_cookie, Cookie(maxAge: null));
+        Cookies.DeleteCookie(http, _cookie, Cookie(maxAge: null));
         http.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;
     }
@@ -47,7 +66,7 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
         // which is when the overview is needed most.
         var map = await calls.MapAsync().ConfigureAwait(false);
         var name = gate.LastUsers.IsEmpty ? null : await NameAsync(calls).ConfigureAwait(false);
-        var rights = name is null ? null : gate.LastUsers.RightsOf(name);
+        var rights = name is null ? null : RightsOf(http);
         return new SessionView(node.Id.Value, name, TokenOf(http) is not null, rights?.Admin != AdminPermissions.None,
             rights?.Admin.HasFlag(AdminPermissions.Users)
             ?? true, policy.WhyKeysAreHidden(http), policy.WhyReadOnly(http),
@@ -58,9 +77,18 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
     }
 
     /// <summary>The intervals that the caller may read, in order. An empty end is the end of the keyspace.</summary>
-    public async Task<IReadOnlyList<KeyBounds>> ReadableAsync(ConsoleCalls calls, string keyspace) =>
-        !gate.LastUsers.IsEmpty && (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is { } user
-            ? gate.LastUsers.RightsOf(user.Name)?.Readable(keyspace) ?? [] : [default];
+    public async Task<IReadOnlyList<KeyBounds>> ReadableAsync(HttpContext http, ConsoleCalls calls, string keyspace) =>
+        !gate.LastUsers.IsEmpty && (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is not null
+            ? RightsOf(http)?.Readable(keyspace) ?? [] : [default];
+
+    private UserPermissions? RightsOf(HttpContext http) =>
+        http.Features.Get<Caller>() is { } caller ? Authorizer.PermissionsOf(gate.LastUsers, caller) : null;
+
+    private void Keep(HttpContext http, string token, TimeSpan? maxAge)
+    {
+        Cookies.AppendResponseCookie(http, _cookie, token, Cookie(maxAge));
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
 
     private static async Task<string?> NameAsync(ConsoleCalls calls)
     {

@@ -155,6 +155,9 @@ public sealed class ClusterMap
         return null;
     }
 
+    /// <summary>Whether the node has been a member and no longer is. Node ids are never reused.</summary>
+    internal bool WasRemoved(NodeId node) => node > NodeId.None && node <= LastNode && Find(node) is null;
+
     /// <summary>The range that holds a key; null for an unknown keyspace.</summary>
     public RangeDescriptor? Resolve(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {

@@ -65,8 +65,7 @@ internal static class NodeChanges
     public static MapChange Remove(ClusterMap map, NodeId id)
     {
         if (map.Find(id) is null)
-            return id > NodeId.None && id <= map.LastNode ? MapChange.None()
-                : MapChange.Refused(new(RefusalCode.NoSuchNode, id));
+            return map.WasRemoved(id) ? MapChange.None() : MapChange.Refused(new(RefusalCode.NoSuchNode, id));
         var held = map.Groups.Where(group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id))
             .Select(group => group.Id).ToList();
         if (held.Count > 0)

@@ -21,5 +21,6 @@ internal static class UserIdReuseGuard
             Revision = users.IsEmpty ? 0 : users.State.Revision + Size,
             LastUserId = users.IsEmpty ? 0 : users.State.LastUserId + Size,
             EtcdRevision = users.State.EtcdRevision == 0 ? 0 : users.State.EtcdRevision + Size,
+            Revocations = users.State.Revocations is { } list ? new(list) { Revision = list.Revision + Size } : null,
         });
 }

@@ -4,7 +4,10 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Users;
 
-/// <summary>The users and roles of a cluster at one revision. The table and its records are immutable.</summary>
+/// <summary>
+/// The users, roles, token issuers and revoked keys of a cluster at one revision. The table and its records are
+/// immutable.
+/// </summary>
 internal sealed class UserTable(UsersState state)
 {
     public const string AllKeyspaces = "*";
@@ -30,11 +33,15 @@ internal sealed class UserTable(UsersState state)
     private readonly ConcurrentDictionary<string, UserPermissions> _rights = [];
     private readonly Dictionary<string, EtcdAuthTable> _etcd =
         state.EtcdAuth.ToDictionary(auth => auth.Keyspace, auth => new EtcdAuthTable(auth));
+    private readonly Dictionary<string, IdentityRecord> _identities = state.Identities.ToDictionary(each => each.Name);
+    private readonly HashSet<string> _revokedKeys = [.. state.Revocations?.Keys.Select(key => key.KeyHash) ?? []];
 
     public UsersState State => state;
 
     /// <summary>A counter that grows with every change, including changes to the users of etcd keyspaces.</summary>
-    public ulong Version => state.Revision + state.EtcdRevision;
+    public ulong Version => state.Revision + state.EtcdRevision + Revocations.Revision;
+
+    public RevocationList Revocations { get; } = state.Revocations ?? new();
 
     /// <summary>Whether some etcd keyspace has authentication enabled.</summary>
     public bool HasEtcdAuth { get; } = state.EtcdAuth.Any(auth => auth.Enabled);
@@ -50,13 +57,23 @@ internal sealed class UserTable(UsersState state)
 
     public RoleRecord? FindRole(string name) => name == Admin.Name ? Admin : _roles.GetValueOrDefault(name);
 
+    public IssuerRecord? FindIssuer(string name) => state.Issuers.FirstOrDefault(issuer => issuer.Name == name);
+
+    public IdentityRecord? FindIdentity(string name) => _identities.GetValueOrDefault(name);
+
+    public bool IsRevoked(string keyHash) => _revokedKeys.Contains(keyHash);
+
     /// <summary>Returns the user's permissions, or null if the user does not exist.</summary>
     public UserPermissions? RightsOf(string name)
     {
         if (_rights.TryGetValue(name, out var rights)) return rights;
         if (FindUser(name) is not { } user) return null;
-        return _rights[name] = new UserPermissions(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
+        return _rights[name] = RightsOf(user);
     }
+
+    /// <summary>Computes the permissions of a user, who does not have to be in the table.</summary>
+    public UserPermissions RightsOf(UserRecord user) =>
+        new(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
 
     /// <summary>Returns the users and roles of an etcd keyspace, or null if it has never had any.</summary>
     public EtcdAuthTable? EtcdAuthOf(string? keyspace) => keyspace is null ? null : _etcd.GetValueOrDefault(keyspace);
@@ -73,13 +90,26 @@ internal sealed class UserTable(UsersState state)
         return new UserTable(next);
     }
 
+    public UserTable WithRevocations(RevocationList list) => new(new UsersState(state) { Revocations = list });
+
+    /// <summary>
+    /// Returns the next revision of the table, in which the identity has an id. Returns null if its issuer does not
+    /// exist or has no room for it.
+    /// </summary>
+    public UserTable? WithIdentity(IdentityRecord seen)
+    {
+        if (FindIssuer(ExternalIdentities.IssuerOf(seen.Name)) is null) return null;
+        var next = new UsersState(state) { Revision = state.Revision + 1 };
+        return ExternalIdentities.TryRecord(next, seen) ? new UserTable(next) : null;
+    }
+
     /// <summary>Returns the next revision of the table, with the change applied.</summary>
     public UserTable After(ChangeUsers change)
     {
         var next = new UsersState
         {
             Revision = state.Revision + 1, LastUserId = state.LastUserId,
-            EtcdAuth = { state.EtcdAuth }, EtcdRevision = state.EtcdRevision,
+            EtcdAuth = { state.EtcdAuth }, EtcdRevision = state.EtcdRevision, Revocations = state.Revocations,
             TokenKey = IsEmpty ? change.TokenKey : state.TokenKey,
             ChangeIds = { state.ChangeIds.Append(change.ChangeId).TakeLast(ChangeIdsKept) },
         };
@@ -92,6 +122,10 @@ internal sealed class UserTable(UsersState state)
             users[user.Name] = new UserRecord(user) { Id = FindUser(user.Name)?.Id ?? ++next.LastUserId };
         next.Users.AddRange(users.Values);
         next.Roles.AddRange(roles.Values);
+        next.Issuers.AddRange(change.Issuers
+            .Concat(state.Issuers.ExceptBy(change.DeletedIssuers, issuer => issuer.Name))
+            .DistinctBy(issuer => issuer.Name).OrderBy(issuer => issuer.Name, StringComparer.Ordinal));
+        next.Identities.AddRange(ExternalIdentities.Surviving(state, next.Issuers));
         return new UserTable(next);
     }
 }

@@ -28,6 +28,19 @@ public sealed class PrepareTests : IDisposable
     }
 
     [Fact]
+    public async Task The_initial_members_follow_the_client_addresses_that_their_pods_advertise()
+    {
+        var current = _kubernetes.Release;
+        _kubernetes.Release = current with { Addresses = n => ($"kv-{n}.shop.svc:7101", $"kv-{n}.shop.svc:7201") };
+        await _kubernetes.PrepareAsync(3);
+        _kubernetes.Release = current;
+        await _kubernetes.PrepareAsync(3);
+        var record = _kubernetes.Secret("kv-cluster");
+        Assert.Equal(("kv-2.shop.svc.cluster.local:7101", "kv-2.shop.svc:7201"),
+            (record["KVSTORE_Founders__1__ClientAddress"], record["KVSTORE_Founders__1__PeerAddress"]));
+    }
+
+    [Fact]
     public async Task The_secret_of_a_node_holds_only_its_own_key()
     {
         await _kubernetes.PrepareAsync(3);

@@ -1,8 +1,11 @@
 using Google.Protobuf;
 using KvStore.Node;
+using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
 using KvStore.Server.Configuration;
+using KvStore.Server.Issuers;
+using KvStore.Server.Tests.Issuers;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -37,7 +40,10 @@ public sealed class AuthorizerTests
         },
     ]);
 
-    /// <summary>The cluster's user app may only read the keyspace "default".</summary>
+    private static readonly TestIssuer Issuer = new("https://issuer.test");
+    private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
+
+    /// <summary>The cluster's user app, and the subject app of the issuer, may only read "default".</summary>
     private static readonly UserTable AllUsers = EtcdUsers.After(new ChangeUsers
     {
         Users =
@@ -53,10 +59,12 @@ public sealed class AuthorizerTests
                 Permissions = { new PermissionRecord { Keyspace = "default", Rights = (uint)KeyPermissions.Read } },
             },
         },
-    });
+        Issuers = { Issuer.RecordOf("sso", "reader", "sub", "app") },
+    }).WithIdentity(new IdentityRecord { Name = "sso:app" })!;
 
+    /// <summary>Node 1 has been removed, and node 2 has yet to join.</summary>
     private static readonly ClusterMap Map = new(default, revision: 1, clusterVersion: 4, [], [], [],
-        [new(new KeyspaceId(100), "default", default), new(KeyspaceId.Etcd, "etcd", default)]);
+        [new(new KeyspaceId(100), "default", default), new(KeyspaceId.Etcd, "etcd", default)], new NodeId(1));
 
     private static readonly Caller Token = new(CallerKind.Token, "app", "") { Stamp = Tokens.StampOf(Password) };
 
@@ -67,42 +75,46 @@ public sealed class AuthorizerTests
         new(CallerKind.Certificate, "stranger", ""),
         Token, Token with { Stamp = 1 }, new(CallerKind.BadToken, "", ""),
         EtcdUser("root"), EtcdUser("ann"), EtcdUser("root") with { Stamp = 1 },
-        new(CallerKind.Node, "1", ""),
+        new(CallerKind.Node, "2", ""),
+        new(CallerKind.Node, "1", ""), new(CallerKind.Node, "1", "") { IsForwarded = true },
+        External("app"), External("admin"), External("app", $$"""{"exp":{{Now.ToUnixTimeSeconds()}}}"""),
+        new(CallerKind.BadToken, "", "") { TokenRefusal = TokenErrors.Unsigned },
     ];
 
     /// <summary>
     /// Each letter is the decision for one of <see cref="Callers"/>, which are grouped as follows:
     /// anonymous (direct, forwarded); certificates (admin, app, no user); tokens (valid, of an old password, invalid);
-    /// etcd users (root, ann, of an old password); a node. The decisions are: + allowed, D denied, A unauthenticated,
-    /// T invalid token, U unavailable.
+    /// etcd users (root, ann, of an old password); a node; a removed node (direct, forwarding); tokens of an issuer
+    /// (valid, without a rule, expired, refused), which are read only in a cluster with users. The decisions are:
+    /// + allowed, D denied, A unauthenticated, T invalid token, U unavailable.
     /// </summary>
     [Theory]
-    [InlineData("Open", "Kv/Get etcd", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
-    [InlineData("Open", "Recovery/Any", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
-    [InlineData("EtcdUsers", "Kv/Get default", "++ +++ +++ DDT +", "++ +++ +++ UUU +")]
-    [InlineData("EtcdUsers", "Kv/Get etcd", "AA DDD DDT +DT +", "UU UUU UUU UUU +")]
-    [InlineData("EtcdUsers", "Kv/Get unknown", "++ +++ +++ DDT +", "UU UUU UUU UUU +")]
-    [InlineData("EtcdUsers", "Kv/Snapshot etcd", "++ +++ +++ +DT +", "++ +++ +++ UUU +")]
-    [InlineData("EtcdUsers", "Cluster/Status", "++ +++ +++ DDT +", "++ +++ +++ DDT +")]
-    [InlineData("EtcdUsers", "Recovery/Any", "++ +++ +++ DDT +", "++ +++ +++ DDD +")]
-    [InlineData("EtcdUsers", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
-    [InlineData("EtcdUsers", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
-    [InlineData("Certificates", "Kv/Get default", "A+ +++ AAA DDT +", "UU UUU UUU UUU +")]
-    [InlineData("Certificates", "Kv/Get etcd", "AA DDD DDT +DT +", "UU UUU UUU UUU +")]
-    [InlineData("Certificates", "Kv/Snapshot etcd", "A+ +++ AAA +DT +", "UU UUU UUU UUU +")]
-    [InlineData("Certificates", "Cluster/Status", "A+ +++ AAA DDT +", "UU +++ UUU DDT +")]
-    [InlineData("Certificates", "Recovery/Any", "A+ +++ AAA DDT +", "DD DDD DDD DDD +")]
-    [InlineData("Certificates", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
-    [InlineData("Certificates", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
-    [InlineData("Users", "Kv/Get default", "AA ++A +TT DDT +", "UU UUU UUU UUU +")]
-    [InlineData("Users", "Kv/Get etcd", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
-    [InlineData("Users", "Kv/Snapshot etcd", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
-    [InlineData("Users", "Users/WhoAmI", "AA ++A +TT ++T +", "UU UUU UUU UUU +")]
-    [InlineData("Users", "Cluster/Status", "AA +DA DTT DDT +", "AA +DA DTT DDT +")]
-    [InlineData("Users", "Recovery/Any", "AA +DA DTT DDT +", "DD DDD DDD DDD +")]
-    [InlineData("Users", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
-    [InlineData("Users", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
-    [InlineData("Users", "etcdserverpb.Maintenance/Defragment", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
+    [InlineData("Open", "Kv/Get etcd", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
+    [InlineData("Open", "Recovery/Any", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
+    [InlineData("EtcdUsers", "Kv/Get default", "++ +++ +++ DDT + AU", "++ +++ +++ UUU + AU")]
+    [InlineData("EtcdUsers", "Kv/Get etcd", "AA DDD DDT +DT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("EtcdUsers", "Kv/Get unknown", "++ +++ +++ DDT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("EtcdUsers", "Kv/Snapshot etcd", "++ +++ +++ +DT + AU", "++ +++ +++ UUU + AU")]
+    [InlineData("EtcdUsers", "Cluster/Status", "++ +++ +++ DDT + AU", "++ +++ +++ DDT + AU")]
+    [InlineData("EtcdUsers", "Recovery/Any", "++ +++ +++ DDT + AU", "++ +++ +++ DDD + AU")]
+    [InlineData("EtcdUsers", "Users/SignIn", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
+    [InlineData("EtcdUsers", "Kv/Unlisted", "DD DDD DDD DDD D DD", "DD DDD DDD DDD D DD")]
+    [InlineData("Certificates", "Kv/Get default", "A+ +++ AAA DDT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("Certificates", "Kv/Get etcd", "AA DDD DDT +DT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("Certificates", "Kv/Snapshot etcd", "A+ +++ AAA +DT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("Certificates", "Cluster/Status", "A+ +++ AAA DDT + AU", "UU +++ UUU DDT + AU")]
+    [InlineData("Certificates", "Recovery/Any", "A+ +++ AAA DDT + AU", "DD DDD DDD DDD + AU")]
+    [InlineData("Certificates", "Users/SignIn", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
+    [InlineData("Certificates", "Kv/Unlisted", "DD DDD DDD DDD D DD", "DD DDD DDD DDD D DD")]
+    [InlineData("Users", "Kv/Get default", "AA ++A +TT DDT + AU +ATA", "UU UUU UUU UUU + AU UUTU")]
+    [InlineData("Users", "Kv/Get etcd", "AA +DA DTT +DT + AU DATA", "UU UUU UUU UUU + AU UUTU")]
+    [InlineData("Users", "Kv/Snapshot etcd", "AA +DA DTT +DT + AU DATA", "UU UUU UUU UUU + AU UUTU")]
+    [InlineData("Users", "Users/WhoAmI", "AA ++A +TT ++T + AU +ATA", "UU UUU UUU UUU + AU UUTU")]
+    [InlineData("Users", "Cluster/Status", "AA +DA DTT DDT + AU DATA", "AA +DA DTT DDT + AU DATA")]
+    [InlineData("Users", "Recovery/Any", "AA +DA DTT DDT + AU DATA", "DD DDD DDD DDD + AU DDTD")]
+    [InlineData("Users", "Users/SignIn", "++ +++ +++ +++ + ++ ++++", "++ +++ +++ +++ + ++ ++++")]
+    [InlineData("Users", "Kv/Unlisted", "DD DDD DDD DDD D DD DDDD", "DD DDD DDD DDD D DD DDDD")]
+    [InlineData("Users", "etcdserverpb.Maintenance/Defragment", "AA +DA DTT +DT + AU DATA", "UU UUU UUU UUU + AU UUTU")]
     public void A_decision_follows_from_the_mode_the_caller_and_the_request(string mode, string call, string expected,
         string expectedWhenStale)
     {
@@ -111,7 +123,9 @@ public sealed class AuthorizerTests
         Assert.Equal(expectedWhenStale.Replace(" ", "", StringComparison.Ordinal),
             Decide(state with { IsStale = true }));
 
-        string Decide(SecurityState given) => string.Concat(Callers.Select(caller => LetterOf(given, caller, call)));
+        string Decide(SecurityState given) => string.Concat(Callers
+            .Where(caller => mode == "Users" || caller is { Token: null, TokenRefusal: null })
+            .Select(caller => LetterOf(given, caller, call)));
     }
 
     [Fact]
@@ -163,6 +177,9 @@ public sealed class AuthorizerTests
     private static Caller EtcdUser(string name) =>
         new(CallerKind.EtcdUser, $"etcd/{name}", "") { Keyspace = "etcd", EtcdName = name };
 
+    private static Caller External(string subject, string claims = "{}") => Caller.Of(
+        TokenVerifier.VerifyAsync(Issuer.Sign(subject, claims), AllUsers, Now.AddMinutes(-1)).Result.Token!, "");
+
     private static SecurityState StateOf(SecurityMode mode)
     {
         var (tls, users) = mode switch
@@ -172,7 +189,7 @@ public sealed class AuthorizerTests
             SecurityMode.Certificates => (TlsMode.Required, EtcdUsers),
             _ => (TlsMode.Required, AllUsers),
         };
-        return new SecurityState(new KvStoreServerOptions { Tls = tls }, users) { Map = Map };
+        return new SecurityState(new KvStoreServerOptions { Tls = tls }, users) { Map = Map, Now = Now };
     }
 
     /// <param name="call">SERVICE/METHOD, followed by a keyspace if the call reads a key.</param>

@@ -30,6 +30,8 @@ public sealed class UserCluster : IAsyncLifetime
 
     internal LineLog Log { get; } = new();
 
+    internal ShiftedClock WallClock { get; } = new();
+
     public async Task InitializeAsync()
     {
         await StartAsync(TlsMode.Required);
@@ -48,7 +50,7 @@ public sealed class UserCluster : IAsyncLifetime
         for (var i = 0; i < Homes.Length; i++)
             Homes[i].Options = Authority.Secure(Homes[i].Options with
             {
-                NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1,
+                NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1, ConsoleEnabled = true,
                 // Balancing would add groups a few seconds after the start, in the middle of some test.
                 BalanceNewCluster = false,
                 // A busy machine does not make a leader look lost.
@@ -56,7 +58,7 @@ public sealed class UserCluster : IAsyncLifetime
                 ElectionTimeoutMaxMilliseconds = 2500,
             }, i == 0 ? TlsMode.Required : second);
         Servers = await Task.WhenAll(
-            Homes.Select(home => SingleNode.StartAsync(home.Options, FileSystems.ForThisPlatform(), Log)));
+            Homes.Select(home => SingleNode.StartAsync(home.Options, FileSystems.ForThisPlatform(), Log, WallClock)));
         Root = Connect(Authority.MakeClient("root"));
         await Root.Cluster.UpgradeAsync();
     }
@@ -112,6 +114,15 @@ public sealed class UserCluster : IAsyncLifetime
         foreach (var server in Servers) await server.DisposeAsync();
         foreach (var home in Homes) await home.DisposeAsync();
         Authority.Dispose();
+    }
+
+    internal sealed class ShiftedClock : TimeProvider
+    {
+        private long _ticks;
+
+        public void Advance(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddTicks(Interlocked.Read(ref _ticks));
     }
 
     private T Opened<T>(T opened) where T : IDisposable

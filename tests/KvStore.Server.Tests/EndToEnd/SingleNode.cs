@@ -94,9 +94,13 @@ public sealed class SingleNode : IAsyncLifetime
 
     /// <summary>The same on a disk of the test's.</summary>
     internal static async Task<KvStoreServer> StartAsync(KvStoreServerOptions options, IFileSystem disk,
-        ILoggerFactory? loggers = null)
+        ILoggerFactory? loggers = null, TimeProvider? wallClock = null)
     {
-        var server = new KvStoreServer(options, loggers ?? NullLoggerFactory.Instance) { Files = disk };
+        var server =
+            new KvStoreServer(options, loggers ?? NullLoggerFactory.Instance, null, wallClock ?? TimeProvider.System)
+            {
+                Files = disk,
+            };
         try
         {
             await server.StartAsync(CancellationToken.None);

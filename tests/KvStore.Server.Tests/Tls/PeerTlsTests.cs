@@ -41,6 +41,26 @@ public sealed class PeerTlsTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(3, 1)]
+    public void The_calls_of_a_removed_node_are_dropped(ulong removed, int calls)
+    {
+        using var tls = Open(1, TlsMode.Required);
+        using var otherTls = Open(2, TlsMode.Required);
+        using var a = new End(1, "cluster", tls: tls) { Removed = new NodeId(removed) };
+        using var b = new End(2, "cluster", tls: otherTls);
+        a.Start([a, b]);
+        b.Start([a, b]);
+        b.SendUntilReceived(a);
+        var frame = End.Frame(7, []);
+        frame.Calls.Add(new Node.Peer.GroupCall());
+        b.Transport.Send(new NodeId(1), frame);
+        do frame = a.Take();
+        while (frame.Messages[0].GroupId != 7);
+        Assert.Equal(calls, frame.Calls.Count);
+    }
+
     [Fact]
     public void A_node_without_TLS_and_one_that_needs_it_say_so()
     {

@@ -35,7 +35,7 @@ internal sealed class End : IFrameReceiver, IDisposable
         {
             RedialPause = Never, IdleCheck = Never, ConnectTimeout = Never, GreetingTimeout = Never,
             SilenceMax = SilenceMax, ClusterVersion = clusterVersion ?? (() => 1), Tls = tls, Plain = Plain,
-            CompressesFor = _ => compresses,
+            CompressesFor = _ => compresses, WasRemoved = peer => peer == Removed,
             Resolve = resolve ?? (host => throw new InvalidOperationException($"{host} was looked up")),
             Limit = new ConnectionLimit("PeerAddress", connectionsMax, new BootTimeSource(), NullLogger.Instance),
         };
@@ -53,6 +53,9 @@ internal sealed class End : IFrameReceiver, IDisposable
     public IPEndPoint EndPoint { get; }
 
     public Func<NodeId, Hello, string?> Refuse { get; init; } = (_, _) => null;
+
+    /// <summary>The node that this one knows to be removed from the cluster.</summary>
+    public NodeId Removed { get; init; }
 
     /// <summary>Changes each handshake that this node sends.</summary>
     public Action<Hello>? AdjustHello { get; init; }

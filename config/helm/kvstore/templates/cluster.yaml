@@ -23,7 +23,8 @@ kind: ServiceAccount
 metadata: { name: {{ $name }}-node, labels: {{ $labels }} }
 automountServiceAccountToken: false
 ---
-# Only the init container has the token. It grows a new volume to the size of the other nodes' volumes.
+# The init container grows a new volume to the size of the other nodes' volumes. The node itself has the token only if
+# serviceAccounts.namespaces is set.
 {{- $claims := list }}
 {{- range until (int .Values.replicas) }}{{ $claims = append $claims (printf "data-%s-%d-0" $name (add1 .)) }}{{ end }}
 apiVersion: rbac.authorization.k8s.io/v1

@@ -23,6 +23,9 @@ spec:
     {{- with .Values.networkPolicy.clients }}
     - { from: {{ toJson . }}, ports: [{ port: 7101 }] }
     {{- end }}
+    {{- range (.Values.serviceAccounts).namespaces }}
+    - { from: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: {{ quote . }} } } }], ports: [{ port: 7101 }] }
+    {{- end }}
     {{- with .Values.networkPolicy.monitoring }}
     - { from: {{ toJson . }}, ports: [{ port: 7301 }] }
     {{- end }}

@@ -76,7 +76,8 @@ spec:
             - name: KVSTORE_NodeId
               valueFrom: { secretKeyRef: { name: {{ $name }}-cluster, key: NODE_ID_{{ $ordinal }} } }
             - { name: KVSTORE_CONFIG, value: /config/location.json }
-            - { name: KVSTORE_ClientAddress, value: "{{ $host }}:7101" }
+            # A Windows pod resolves only fully qualified names.
+            - { name: KVSTORE_ClientAddress, value: "{{ $host }}.{{ $.Values.clusterDomain }}:7101" }
             - { name: KVSTORE_PeerAddress, value: "{{ $host }}:7201" }
             - { name: KVSTORE_HttpAddress, value: "{{ $host }}:7301" }
             - { name: KVSTORE_ReplaceLostNode, value: "true" }
@@ -122,6 +123,9 @@ spec:
             {{- end }}
             {{- if $encryption.previousKeySecret }}
             - { name: previous-master-key, mountPath: /previous-master-key, readOnly: true }
+            {{- end }}
+            {{- if ($.Values.serviceAccounts).namespaces }}
+            - { name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
             {{- end }}
       volumes:
         - { name: config, emptyDir: {} }

@@ -2,12 +2,16 @@
 {{- $account := print $name "-renew" }}
 {{- $labels := include "kvstore.labels" (list . "job") }}
 {{- $renew := printf "renew, %s" (include "kvstore.certificateOptions" .) }}
-{{- /* The client secrets of each other namespace. */}}
+{{- /* The secrets that the jobs deliver, by namespace. */}}
 {{- $copies := dict }}
 {{- range .Values.tls.clients }}
 {{- if not (has (dir .) (list "." $.Release.Namespace)) }}
 {{- $_ := set $copies (dir .) (append (get $copies (dir .) | default list) (printf "%s-client-%s" $name (base .))) }}
 {{- end }}
+{{- end }}
+{{- range (.Values.serviceAccounts).namespaces }}
+{{- $_ := set $copies . (append (get $copies . | default list) (print $name "-trust")) }}
+{{- $renew = printf "%s, --deliver-ca, %q" $renew . }}
 {{- end -}}
 apiVersion: v1
 kind: ServiceAccount

@@ -40,6 +40,7 @@ internal sealed class ClientSettings(Func<string, string?> find, string source)
         options.User = find(nameof(options.User)) ?? options.User;
         options.Password = find(nameof(options.Password)) ?? options.Password;
         options.PasswordFile = find(nameof(options.PasswordFile)) ?? options.PasswordFile;
+        options.TokenFile = find(nameof(options.TokenFile)) ?? options.TokenFile;
         options.Prefix = find(nameof(options.Prefix)) ?? options.Prefix;
         options.DefaultKeyspace = find(nameof(options.DefaultKeyspace)) ?? options.DefaultKeyspace;
         options.LockScope = Choice<KvLockScope>(nameof(options.LockScope)) ?? options.LockScope;

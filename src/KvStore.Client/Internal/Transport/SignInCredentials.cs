@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>A client's user name and password source, and its cached sign-in token. Thread-safe.</summary>
+/// <summary>A client's source of a password or of tokens, and its cached token. Thread-safe.</summary>
 internal sealed class SignInCredentials(string name, Func<CancellationToken, ValueTask<string>> source,
     TimeProvider time)
 {
@@ -11,9 +11,21 @@ internal sealed class SignInCredentials(string name, Func<CancellationToken, Val
     private volatile PasswordChange? _change;
     private volatile Token? _token;
 
+    /// <summary>The source of an identity provider's tokens, or null if the client signs in with a password.</summary>
+    public TokenSource? Tokens { get; private init; }
+
     /// <summary>The value of the authorization header, or null if the client must sign in first.</summary>
     public string? Authorization =>
         _token is { } token && time.GetElapsedTime(token.Got) < token.Used ? token.Authorization : null;
+
+    /// <summary>Returns null if the options have neither a user nor a token.</summary>
+    /// <exception cref="KvInvalidArgumentException">The password file or the token file cannot be used.</exception>
+    public static SignInCredentials? Open(KvClientOptions options) => options.SendsSecrets
+        ? new(options.User ?? "", PasswordSources.Open(options), options.TimeProvider)
+        {
+            Tokens = TokenSource.Open(options),
+        }
+        : null;
 
     /// <summary>
     /// Builds a sign-in request with the current password. Exceptions from the password source are propagated.
@@ -30,10 +42,13 @@ internal sealed class SignInCredentials(string name, Func<CancellationToken, Val
     /// Caches a token and returns its header value. The token is used for only half of its TTL, because the nodes'
     /// clocks may differ.
     /// </summary>
-    public string Keep(SignInResponse answer)
+    public string Keep(SignInResponse answer) => Keep(answer.Token, TimeSpan.FromMilliseconds(answer.TtlMs / 2d));
+
+    /// <summary>Caches a token for the given time, and returns its header value.</summary>
+    public string Keep(string token, TimeSpan use)
     {
-        var authorization = $"Bearer {answer.Token}";
-        _token = new Token(authorization, time.GetTimestamp(), TimeSpan.FromMilliseconds(answer.TtlMs / 2d));
+        var authorization = $"Bearer {token}";
+        _token = new Token(authorization, time.GetTimestamp(), use);
         return authorization;
     }
 

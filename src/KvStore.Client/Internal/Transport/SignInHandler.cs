@@ -47,30 +47,35 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
 
     private async Task<string> SignInAsync()
     {
-        var request = await RequestAsync().ConfigureAwait(false);
+        if (account.Tokens is { } tokens)
+        {
+            var (token, use) = await AskAsync("token", tokens.GetAsync).ConfigureAwait(false);
+            return account.Keep(token, use);
+        }
+        var request = await AskAsync("password", account.RequestAsync).ConfigureAwait(false);
         return account.Keep(
             await new Protocol.V1.Users.UsersClient(invoker())
                 .SignInAsync(request, deadline: DateTime.UtcNow + timeout).ResponseAsync.ConfigureAwait(false));
     }
 
     /// <summary>
-    /// Builds the sign-in request. A password source may fail temporarily, so its failure is retried like an
-    /// unavailable node.
+    /// Asks the source of a password or a token. It may fail temporarily, so its failure is retried like an unavailable
+    /// node.
     /// </summary>
-    private async Task<SignInRequest> RequestAsync()
+    private static async Task<T> AskAsync<T>(string secret, Func<CancellationToken, Task<T>> source)
     {
         using var timeLimit = new CancellationTokenSource(SourceTimeout);
         var token = timeLimit.Token;
         try
         {
-            // The password source runs on the thread pool, because it may block and may ignore the cancellation token.
-            return await Task.Run(() => account.RequestAsync(token), token).WaitAsync(token).ConfigureAwait(false);
+            // The source runs on the thread pool, because it may block and may ignore the cancellation token.
+            return await Task.Run(() => source(token), token).WaitAsync(token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             var reason =
                 token.IsCancellationRequested ? $"it took more than {SourceTimeout.TotalSeconds} s" : e.Message;
-            throw new RpcException(new Status(StatusCode.Unavailable, $"obtaining the password failed: {reason}"));
+            throw new RpcException(new Status(StatusCode.Unavailable, $"obtaining the {secret} failed: {reason}"));
         }
     }
 

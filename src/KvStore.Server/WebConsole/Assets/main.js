@@ -112,21 +112,24 @@ function showError(error) {
 async function askToSignIn(reason) {
   const name = h("input", { name: "name", autocomplete: "username", required: true });
   const password = h("input", { name: "password", type: "password", autocomplete: "current-password", required: true });
+  const token = h("input", { name: "token", type: "password", autocomplete: "off" });
+  token.oninput = () => { name.required = password.required = token.value === ""; };
   const error = h("p", { className: "muted", role: "alert" }, reason);
   const form = h("form", "sign-in", h("h2", {}, "Sign in"), h("label", {}, "User name", name),
-    h("label", {}, "Password", password), h("button", "primary", "Sign in"), error);
+    h("label", {}, "Password", password), h("label", {}, "Or a token of your identity provider", token),
+    h("button", "primary", "Sign in"), error);
   const dialog = h("dialog", {}, form);
   dialog.onclose = () => dialog.showModal();
   document.body.append(dialog);
   dialog.showModal();
   await new Promise(resolve => form.addEventListener("submit", event => {
     event.preventDefault();
-    call("sign-in", { name: name.value, password: password.value })
+    call("sign-in", token.value ? { token: token.value } : { name: name.value, password: password.value })
       .then(resolve, refusal => show(error, messageOf(refusal)));
   }));
   dialog.remove();
   signingIn = null;
-  if (user !== null && user !== name.value) location.reload();
+  if (user !== null && user !== (await call("session")).user) location.reload();
 }
 
 function showAge() {

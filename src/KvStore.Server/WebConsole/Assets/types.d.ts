@@ -3,6 +3,7 @@ type Base64 = string;
 
 interface Query {
   keyspace?: string; key?: Base64; from?: Base64; value?: Base64; revision?: string; name?: string; password?: string;
+  token?: string;
   ttlMs?: number | null; node?: string; order?: TopOrder; kind?: string; minutes?: number;
   prefix?: string; id?: string; all?: boolean;
 }

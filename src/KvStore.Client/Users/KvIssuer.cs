@@ -1,0 +1,32 @@
+namespace KvStore.Client.Users;
+
+/// <summary>
+/// An OpenID Connect provider whose tokens the cluster trusts. Nodes fetch its keys from <see cref="Url"/>, unless
+/// <see cref="Keys"/> or <see cref="IsKubernetes"/> is set.
+/// </summary>
+public sealed class KvIssuer
+{
+    /// <summary>A name with the rules of a user name. The holder of a token is the user <c>NAME:SUBJECT</c>.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>The claim <c>iss</c> of the tokens. It may be empty with <see cref="IsKubernetes"/>.</summary>
+    public string Url { get; init; } = "";
+
+    /// <summary>The value that the claim <c>aud</c> must contain. No other service should accept it.</summary>
+    public required string Audience { get; init; }
+
+    /// <summary>The claim that names the holder, who must be unable to choose it. The default is <c>sub</c>.</summary>
+    public string NameClaim { get; init; } = "sub";
+
+    /// <summary>The issuer's public keys as a JSON Web Key Set. If they are set, nodes never contact it.</summary>
+    public string? Keys { get; init; }
+
+    /// <summary>The CAs of the issuer's HTTPS server in PEM format, or null to use the nodes' trust stores.</summary>
+    public string? Authorities { get; init; }
+
+    /// <summary>Whether nodes fetch the URL and the keys from the Kubernetes API server of their pods.</summary>
+    public bool IsKubernetes { get; init; }
+
+    /// <summary>The rules of a listed issuer.</summary>
+    public IReadOnlyList<KvIssuerRule> Rules { get; internal init; } = [];
+}

@@ -1,0 +1,132 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.Server.Tls;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+using ReplicaKind = KvStore.StateMachine.Placement.ReplicaKind;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>Changes the list that <see cref="RevokedKeys"/> enforces. All changes are idempotent.</summary>
+/// <param name="tls">The node's TLS configuration, or null for plain text.</param>
+internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, UserChanges changes, NodeTls? tls)
+{
+    /// <exception cref="NodeException">The request does not have the certificate of a client or a node.</exception>
+    public static RevocationRecord RecordOf(RevocationRequest request)
+    {
+        try
+        {
+            using var certificate = X509CertificateLoader.LoadCertificate(request.Certificate.Span);
+            if (certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority))
+                throw UserRules.Invalid("certificate: a CA cannot be revoked; remove it from the CA files instead");
+            var holder = CallerAuthenticator.HolderOf(certificate, address: "");
+            return new RevocationRecord
+            {
+                KeyHash = RevokedKeys.HashOf(certificate), Name = holder.Name, IsNode = holder.Kind == CallerKind.Node,
+            };
+        }
+        catch (Exception e) when (e is CryptographicException or System.Formats.Asn1.AsnContentException)
+        {
+            throw UserRules.Invalid("certificate: expected an X.509 certificate in DER format");
+        }
+    }
+
+    /// <summary>Describes the request for the audit log.</summary>
+    public static string Describe(RevocationRequest request)
+    {
+        try
+        {
+            var key = RecordOf(request);
+            return $"{(key.IsNode ? "node" : "client")} {key.Name}, key {key.KeyHash}";
+        }
+        catch (NodeException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
+    public Task AddAsync(IReadOnlyList<RevocationRecord> keys, ServerCallContext context) =>
+        ChangeAsync(context, async users =>
+        {
+            var added = keys.Where(key => !users.IsRevoked(key.KeyHash)).DistinctBy(key => key.KeyHash).ToList();
+            RequireAdministrator(users, added, context);
+            if (added.Exists(key => key.IsNode)) await RequireQuorumsAsync(users, added, context).ConfigureAwait(false);
+            return [.. users.Revocations.Keys, .. added];
+        });
+
+    /// <inheritdoc cref="AddAsync"/>
+    public Task RemoveAsync(RevocationRecord key, ServerCallContext context) => ChangeAsync(context,
+        users => Task.FromResult(users.Revocations.Keys.Where(other => other.KeyHash != key.KeyHash).ToList()));
+
+    private async Task ChangeAsync(ServerCallContext context, Func<UserTable, Task<List<RevocationRecord>>> edit)
+    {
+        ranges.Map.Require(ClusterFeature.Revocations);
+        if (tls is not { Required: true })
+            throw UserChanges.TakesPlainText("certificates can be revoked only with Tls = required", node.Id);
+        while (true)
+        {
+            var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
+            UserChanges.RequirePermission(users, context, Scope.Users);
+            var (old, keys) = (users.Revocations, await edit(users).ConfigureAwait(false));
+            if (keys.Count == old.Keys.Count) return;
+            var list = new RevocationList { Revision = old.Revision + 1, Keys = { keys } };
+            if (keys.Count > old.Keys.Count) UserRules.CheckSize(users.WithRevocations(list));
+            var change = new ChangeUsers { Revision = users.State.Revision, Revocations = list };
+            if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) return;
+        }
+    }
+
+    /// <summary>
+    /// The cluster cannot know which other certificates exist, so it relies on the caller, who has just proved to be an
+    /// administrator. A node or the holder of an issuer's token proves that for no user of the cluster.
+    /// </summary>
+    private static void RequireAdministrator(UserTable users, List<RevocationRecord> added, ServerCallContext context)
+    {
+        var own = context.GetHttpContext().Connection.ClientCertificate is { } certificate
+            ? RevokedKeys.HashOf(certificate) : null;
+        if (own is not null && (users.IsRevoked(own) || added.Exists(key => key.KeyHash == own)))
+            throw UserRules.Impossible("this change would lock out the caller, whose connection uses a key to be "
+                + "revoked; issue a new certificate, and repeat the command with it");
+        if (users.IsEmpty || Caller.Of(context).Kind is CallerKind.Certificate or CallerKind.Token) return;
+        var named = added.Where(key => !key.IsNode).Select(key => key.Name).ToHashSet();
+        var administrators = UserRules.AdministratorsOf(users).ToList();
+        if (!administrators.Exists(user => named.Contains(user.Name))) return;
+        named.UnionWith(users.Revocations.Keys.Where(key => !key.IsNode).Select(key => key.Name));
+        if (administrators.TrueForAll(user => user.Password is null && named.Contains(user.Name)))
+            throw UserRules.Impossible("this change could lock out the last administrator; issue a new certificate to "
+                + "that user, and repeat the command with it");
+    }
+
+    /// <summary>Refuses to cut off a voter if its group would be left without a reachable majority.</summary>
+    private async Task RequireQuorumsAsync(UserTable users, List<RevocationRecord> added, ServerCallContext context)
+    {
+        var (map, timeout) = (ranges.Map, CallTimeLimit.Left(context) / 2);
+        var presented = await Task.WhenAll(map.Nodes.Select(async each => (each.Id, Key: each.Id == node.Id
+            ? tls!.OwnKeyHash
+            : await tls!.ProbeKeyHashAsync(each.Id, ClientAddresses.Find(node, each, authority: null), timeout)
+                .ConfigureAwait(false)))).ConfigureAwait(false);
+        var lost = presented.Where(each => added.Exists(key => key.KeyHash == each.Key)).Select(each => each.Id)
+            .ToHashSet();
+        var left = presented.Where(each => each.Key is not null && !users.IsRevoked(each.Key)).Select(each => each.Id)
+            .Except(lost).ToHashSet();
+        foreach (var group in map.Groups)
+            foreach (var replicas in new[] { group.Replicas, group.Wanted })
+            {
+                List<NodeId> voters =
+                    [.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Node)];
+                if (voters.Exists(lost.Contains) && voters.Count(left.Contains) <= voters.Count / 2)
+                    throw UserRules.Impossible($"node {voters.Find(lost.Contains)} still uses this key, and group "
+                        + $"{group.Id} would lose its quorum without that node; first give the node a new certificate, "
+                        + "or start the nodes that are down");
+            }
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Concurrent;
+using KvStore.Node;
+using KvStore.Node.Users;
+using KvStore.Server.Accounts;
+using KvStore.StateMachine.Protos.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Issuers;
+
+/// <summary>
+/// Follows the key rotation of issuers whose tokens arrive at this node. Changed keys are stored in the user table, so
+/// all nodes have them, and keep them through a restart and through an outage of the issuer. Thread-safe.
+/// </summary>
+internal sealed partial class KeyRefresher(UserTableCache users, UserChanges changes, TimeProvider clock,
+    ILogger logger) : IDisposable
+{
+    /// <summary>The interval at which a node in use notices a key that its issuer has withdrawn.</summary>
+    public static readonly TimeSpan RegularInterval = TimeSpan.FromMinutes(5);
+    /// <summary>The shortest interval between two fetches, which anybody can cause with an unknown key id.</summary>
+    public static readonly TimeSpan UnknownKeyInterval = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<string, (DateTimeOffset Started, Task Done)> _fetches = [];
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly Lock _starting = new();
+
+    /// <summary>
+    /// Starts a fetch unless one was started within the interval. The task completes when the latest fetch has ended,
+    /// whether or not it succeeded.
+    /// </summary>
+    public Task RefreshAsync(IssuerRecord issuer, TimeSpan interval)
+    {
+        if (issuer.KeySource == (uint)KeySource.Fixed) return Task.CompletedTask;
+        var now = clock.GetUtcNow();
+        if (Recent() is { } recent) return recent;
+        lock (_starting) return Recent() ?? (_fetches[issuer.Name] = (now, Task.Run(() => FetchAsync(issuer)))).Item2;
+
+        Task? Recent() => _fetches.TryGetValue(issuer.Name, out var last) && (now - last.Started).Duration() < interval
+            ? last.Done : null;
+    }
+
+    /// <summary>The source is only cancelled, because a fetch that has just been started still reads it.</summary>
+    public void Dispose() => _stopped.Cancel();
+
+    private async Task FetchAsync(IssuerRecord known)
+    {
+        try
+        {
+            var fetched = await KeyDiscovery.FetchAsync(known, KeyDiscovery.Timeout, _stopped.Token)
+                .ConfigureAwait(false);
+            while (!fetched.Equals(known) && await users.ReadAsync(_stopped.Token).ConfigureAwait(false) is var table
+                // An issuer that has changed meanwhile is left alone, because its keys may be newer than these.
+                && known.Equals(table.FindIssuer(known.Name)))
+            {
+                var change = new ChangeUsers { Revision = table.State.Revision, Issuers = { fetched } };
+                if (await changes.TryProposeAsync(change, context: null).ConfigureAwait(false))
+                    KeysChanged(logger, known.Name, fetched.Keys.Count);
+            }
+        }
+        catch (Exception e) when (e is IOException or NodeException or OperationCanceledException)
+        {
+            if (!_stopped.IsCancellationRequested) KeysNotRefreshed(logger, known.Name, e.Message);
+        }
+    }
+
+    [LoggerMessage(1, LogLevel.Information, "The keys of the issuer {Issuer} have changed. It now has {Count}.")]
+    private static partial void KeysChanged(ILogger logger, string issuer, int count);
+
+    [LoggerMessage(2, LogLevel.Warning,
+        "The keys of the issuer {Issuer} could not be refreshed, so its last known keys remain in use: {Reason}")]
+    private static partial void KeysNotRefreshed(ILogger logger, string issuer, string reason);
+}

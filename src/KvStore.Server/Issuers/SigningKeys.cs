@@ -1,0 +1,67 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using KvStore.StateMachine.Protos.Commands;
+using Microsoft.IdentityModel.Tokens;
+
+namespace KvStore.Server.Issuers;
+
+/// <summary>Converts between JSON Web Keys (RFC 7517) and their stored form, which has only public members.</summary>
+internal static class SigningKeys
+{
+    /// <summary>A symmetric algorithm is never accepted, because an issuer's keys are public.</summary>
+    public static readonly string[] Algorithms =
+        ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
+
+    /// <summary>This limit keeps a faulty issuer from filling the user table.</summary>
+    public const int SetBytesMax = 64 << 10;
+    private const int RsaBitsMin = 2048;
+
+    /// <summary>Returns the usable keys of a set in order of their ids, so that equal sets compare equal.</summary>
+    /// <exception cref="InvalidDataException">The text is not a key set, or has no usable key.</exception>
+    public static List<SigningKeyRecord> Parse(string json)
+    {
+        List<SigningKeyRecord> keys;
+        try
+        {
+            var all = new JsonWebKeySet(json).Keys;
+            if (all.Any(key => !string.IsNullOrEmpty(key.D)))
+                throw new InvalidDataException("the key set contains a private key; supply only the public keys");
+            keys = [.. all.Where(IsUsable).Select(RecordOf).OrderBy(key => key.Kid, StringComparer.Ordinal)];
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException or JsonException)
+        {
+            throw new InvalidDataException("expected a JSON Web Key Set, such as {\"keys\": [...]}", e);
+        }
+        if (keys.Sum(key => key.CalculateSize()) > SetBytesMax)
+            throw new InvalidDataException($"the keys exceed the limit of {SetBytesMax >> 10} KiB");
+        return keys.Count > 0 ? keys : throw new InvalidDataException(
+            $"the key set has no signing key that is an RSA key of at least {RsaBitsMin} bits or an ECDSA key");
+    }
+
+    public static string Format(IEnumerable<SigningKeyRecord> keys) =>
+        new JsonObject { ["keys"] = new JsonArray([.. keys.Select(JsonOf)]) }.ToJsonString();
+
+    public static JsonWebKey ToSecurityKey(SigningKeyRecord key) => new(JsonOf(key).ToJsonString());
+
+    private static bool IsUsable(JsonWebKey key) => key.Use is null or "sig"
+        && (key.Alg is null || Algorithms.Contains(key.Alg))
+        && key is { Kty: "RSA", N: not null, E: not null, KeySize: >= RsaBitsMin }
+            or { Kty: "EC", Crv: "P-256" or "P-384" or "P-521", X: not null, Y: not null };
+
+    private static SigningKeyRecord RecordOf(JsonWebKey key) => new()
+    {
+        Kid = key.Kid ?? "", Kty = key.Kty, Alg = key.Alg ?? "", N = key.N ?? "", E = key.E ?? "", Crv = key.Crv ?? "",
+        X = key.X ?? "", Y = key.Y ?? "",
+    };
+
+    private static JsonObject JsonOf(SigningKeyRecord key)
+    {
+        (string Name, string Value)[] members =
+        [
+            ("kid", key.Kid), ("kty", key.Kty), ("alg", key.Alg), ("n", key.N), ("e", key.E), ("crv", key.Crv),
+            ("x", key.X), ("y", key.Y),
+        ];
+        return new JsonObject(members.Where(member => member.Value.Length > 0)
+            .Select(member => KeyValuePair.Create<string, JsonNode?>(member.Name, member.Value)));
+    }
+}

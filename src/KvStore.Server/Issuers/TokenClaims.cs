@@ -1,0 +1,35 @@
+using System.Text.Json;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Issuers;
+
+/// <summary>
+/// The claims of a token as text. A nested claim is named by its path, such as <c>realm_access/roles</c>. An array, and
+/// a list of scopes, has one value per element. Immutable.
+/// </summary>
+internal sealed class TokenClaims(JsonElement payload)
+{
+    private readonly ILookup<string, string> _values =
+        Flatten("", payload).ToLookup(claim => claim.Name, claim => claim.Value);
+
+    public IEnumerable<string> this[string name] => _values[name];
+
+    public bool Satisfy(IssuerRuleRecord rule) =>
+        rule.Conditions.All(condition => this[condition.Claim].Any(value => Matches(condition.Value, value)));
+
+    private static bool Matches(string pattern, string value) =>
+        pattern is [.. var prefix, '*'] ? value.StartsWith(prefix, StringComparison.Ordinal) : value == pattern;
+
+    private static IEnumerable<(string Name, string Value)> Flatten(string name, JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => value.EnumerateObject()
+                .SelectMany(member => Flatten(name.Length > 0 ? $"{name}/{member.Name}" : member.Name, member.Value)),
+            JsonValueKind.Array => value.EnumerateArray().SelectMany(element => Flatten(name, element)),
+            JsonValueKind.String when name is "scope" or "scp" =>
+                value.GetString()!.Split(' ').Select(scope => (name, scope)),
+            JsonValueKind.String => [(name, value.GetString()!)],
+            JsonValueKind.Null => [],
+            _ => [(name, value.GetRawText())],
+        };
+}

@@ -1,0 +1,95 @@
+using System.Text.Json;
+using KvStore.Node;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+
+namespace KvStore.Server.Issuers;
+
+/// <summary>
+/// Verifies a JSON Web Token (JWT) with the keys in the user table. It never contacts an issuer, and ignores any key or
+/// URL in the token's header.
+/// </summary>
+internal static class TokenVerifier
+{
+    public const int LengthMax = 16 << 10;
+    private const int SubjectLengthMax = 255;
+    /// <summary>How far an issuer's clock may be ahead of this node's clock.</summary>
+    private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(1);
+
+    private static readonly JsonWebTokenHandler Handler = new();
+    private static readonly CryptoProviderFactory Uncached = new() { CacheSignatureProviders = false };
+
+    /// <summary>Whether the text has the three parts of a JWT. The cluster's own tokens have fewer.</summary>
+    public static bool HasJwtForm(string text) => text.AsSpan().Count('.') >= 2;
+
+    public static async Task<Verification> VerifyAsync(string text, UserTable users, DateTimeOffset now)
+    {
+        if (text.Length > LengthMax) return new(null, TokenErrors.TooLarge);
+        if (Parse(text) is not var (jwt, claims)) return new(null, TokenErrors.Malformed("is not a valid signed JWT"));
+        if (jwt.EncodedSignature.Length == 0 || jwt.Alg.Equals("none", StringComparison.OrdinalIgnoreCase))
+            return new(null, TokenErrors.Unsigned);
+        if (!SigningKeys.Algorithms.Contains(jwt.Alg))
+            return new(null, TokenErrors.WrongAlgorithm(jwt.Alg, string.Join(", ", SigningKeys.Algorithms)));
+        if (users.State.Issuers.FirstOrDefault(each => each.Url == jwt.Issuer) is not { } issuer)
+            return new(null, TokenErrors.UntrustedIssuer(jwt.Issuer));
+
+        if (!claims["exp"].Any()) return Refused(TokenErrors.Malformed("lacks the claim 'exp'"));
+        if (jwt.ValidTo <= now.UtcDateTime) return Refused(TokenErrors.Expired);
+        if (jwt.ValidFrom > now.UtcDateTime + ClockSkewMax) return Refused(TokenErrors.NotValidYet);
+        if (claims[issuer.NameClaim].ToList() is not [{ Length: > 0 and <= SubjectLengthMax } subject]
+            || subject.Any(char.IsControl))
+            return Refused(TokenErrors.Malformed(
+                $"needs the claim '{issuer.NameClaim}' with one name of at most {SubjectLengthMax} characters"));
+
+        var refusal = TokenErrors.UnknownKey;
+        foreach (var key in issuer.Keys.Where(key => jwt.Kid.Length == 0 || key.Kid.Length == 0 || key.Kid == jwt.Kid))
+        {
+            if (await RefusalAsync(jwt, issuer, key).ConfigureAwait(false) is not { } wrong)
+                return new(new(issuer, key, subject, claims)
+                {
+                    Text = text, ExpiresAt = new DateTimeOffset(jwt.ValidTo.Ticks, TimeSpan.Zero),
+                }, null, issuer);
+            refusal = wrong;
+            if (refusal.Reason == NodeErrorReason.TokenAudience) break;
+        }
+        return Refused(refusal);
+
+        Verification Refused(NodeError error) => new(null, error, issuer);
+    }
+
+    /// <summary>Returns null if the text is malformed or encrypted, or if a standard claim has a wrong type.</summary>
+    private static (JsonWebToken Jwt, TokenClaims Claims)? Parse(string text)
+    {
+        try
+        {
+            var jwt = new JsonWebToken(text);
+            if (jwt.IsEncrypted) return null;
+            // The library converts these members on first use, so read them where a failure is caught.
+            _ = (jwt.Alg, jwt.Kid, jwt.Issuer, jwt.ValidFrom, jwt.ValidTo);
+            using var payload = JsonDocument.Parse(Base64UrlEncoder.DecodeBytes(jwt.EncodedPayload));
+            return (jwt, new TokenClaims(payload.RootElement));
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException or JsonException or OverflowException
+            or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    private static async Task<NodeError?> RefusalAsync(JsonWebToken jwt, IssuerRecord issuer, SigningKeyRecord key)
+    {
+        if (key.Alg.Length > 0 && key.Alg != jwt.Alg) return TokenErrors.WrongAlgorithm(jwt.Alg, key.Alg);
+        var result = await Handler.ValidateTokenAsync(jwt, new TokenValidationParameters
+        {
+            IssuerSigningKey = SigningKeys.ToSecurityKey(key), ValidAlgorithms = SigningKeys.Algorithms,
+            ValidIssuer = issuer.Url, ValidAudience = issuer.Audience, CryptoProviderFactory = Uncached,
+            IgnoreTrailingSlashWhenValidatingAudience = false,
+            // The library would use the system's clock instead of the node's.
+            ValidateLifetime = false,
+        }).ConfigureAwait(false);
+        return result.IsValid ? null : result.Exception is SecurityTokenInvalidAudienceException
+            ? TokenErrors.WrongAudience(issuer.Audience) : TokenErrors.WrongSignature;
+    }
+}

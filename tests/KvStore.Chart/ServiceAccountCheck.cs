@@ -1,0 +1,46 @@
+using KvStore.Client;
+
+namespace KvStore.Chart;
+
+/// <summary>An application in the namespace "shop" that has only its service account and the delivered CA.</summary>
+internal static class ServiceAccountCheck
+{
+    private const string Shop = "/api/v1/namespaces/shop", Audience = "--audience kvstore.kvstore";
+
+    public static async Task RunAsync(ApiServer api)
+    {
+        var trust = (await api.SecretAsync("kvstore-trust", Shop))!;
+        Check.Equal("ca.crt", string.Join(' ', trust.Keys), "the files that the namespace receives");
+        var authority = await Shell.RunAsync("""echo "$(dirname "$KUBECONFIG")/shop.crt" """);
+        await File.WriteAllTextAsync(authority, trust["ca.crt"]);
+
+        await using var app = await ConnectAsync($"default {Audience} --namespace shop");
+        await app.PutAsync("app/account", "signed in");
+        Check.Equal("kubernetes:system:serviceaccount:shop:default", (await app.Users.WhoAmIAsync())?.Name, "the user");
+        foreach (var node in (await app.Cluster.MapAsync()).Nodes)
+            Check.That(node.ClientAddress.Contains(".svc.cluster.local:", StringComparison.Ordinal),
+                $"A Windows pod cannot resolve {node.ClientAddress}.");
+        await RefusedAsync("default --namespace shop", KvErrorReason.TokenAudience);
+        await RefusedAsync($"default {Audience} --namespace kvstore", KvErrorReason.UnknownUser);
+
+        async Task<KvClient> ConnectAsync(string account)
+        {
+            var token = await Shell.RunAsync($"kubectl create token {account}");
+            return await InstalledRelease.ConnectAsync(
+                new KvClientOptions { AuthorityFile = authority, TokenProvider = _ => new(token) });
+        }
+
+        async Task RefusedAsync(string account, KvErrorReason reason)
+        {
+            try
+            {
+                await using var stranger = await ConnectAsync(account);
+                throw new CheckFailedException($"The token of '{account}' was accepted.");
+            }
+            catch (KvPermissionDeniedException e)
+            {
+                Check.Equal(reason, e.Reason, $"the refusal of '{account}'");
+            }
+        }
+    }
+}
