@@ -32,6 +32,40 @@ public sealed class HttpSdkRouteTests(HttpCluster cluster) : IClassFixture<HttpC
     }
 
     [Fact]
+    public async Task An_index_is_managed_and_queried_with_plain_urls()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("indexed");
+        const string definition = """{"fields":[{"pointer":"/c"},{"pointer":"/n","type":"integer"}],"unique":true}""";
+        var status = (await one.SendAsync("PUT", "indexes/i?prefix=u/", definition)).Expect(200);
+        while (status["state"] == "building") status = await one.GetAsync("indexes/i?prefix=u/&waitMs=5000");
+        foreach (var n in (int[])[9, 10, 11]) await one.PutAsync($"u/{n}", $$"""{"c":"a b","n":{{n}}}""");
+
+        Assert.Equal(["u/10"], KeysOf(await two.GetAsync("indexes/i/query?prefix=u/&eq=a+b&eq=10")));
+        Assert.Equal(["u/11", "u/10"], KeysOf(await two.GetAsync("indexes/i/query?prefix=u/&eq=a+b&gt=9&reverse")));
+        Assert.Equal("2", (await two.GetAsync("indexes/i/count?prefix=u/&eq=a+b&le=10"))["count"]);
+        var refusal = (await two.SendAsync("PUT", "keys/u/x", """{"c":"a b","n":9}""")).Expect(409, "UNIQUE_VIOLATION");
+        Assert.Equal(("i", """["a b",9]"""), (refusal["index"], refusal.Json["indexValues"]!.ToJsonString()));
+        foreach (var query in (string[])["", "?prefix=u/&eq=a&eq=x", "?prefix=u/&gt=a&ge=a"])
+            (await two.GetAsync($"indexes/i/query{query}")).Expect(400);
+        var user = cluster.Connect(await cluster.Users.AddAsync("ida", Access.UserCluster.On("app/")), 0, "indexed");
+        (await user.GetAsync("indexes/i/query?prefix=u/")).Expect(403);
+
+        var read = await two.PostAsync("indexes/i/query?prefix=u/",
+            """{"eq":["a b",9],"transaction":{"writes":[{"delete":{"prefix":"u/"}}]}}""");
+        Assert.Empty(KeysOf(read));
+        var commit = $$"""{"if":[{"unchanged":"{{read["readToken"]}}"}]}""";
+        Assert.Equal("true", (await one.PostAsync("transactions", commit))["succeeded"]);
+        (await one.PostAsync("/keyspaces/default/transactions", commit)).Expect(400);
+
+        Assert.Single((await two.GetAsync("indexes")).Json["items"]!.AsArray());
+        Assert.Empty((await two.PostAsync("indexes/i/verify?prefix=u/", "{}")).Json["problems"]!.AsArray());
+        Assert.Equal("true", (await two.PostAsync("indexes/i/drop?prefix=u/"))["existed"]);
+
+        static IEnumerable<string?> KeysOf(ApiResponse page) =>
+            page.Expect(200).Json["items"]!.AsArray().Select(item => (string?)item!["key"]);
+    }
+
+    [Fact]
     public async Task The_body_of_a_delete_is_ignored_also_by_its_idempotency_key()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("bodies");
