@@ -33,13 +33,22 @@ internal static class PasswordInput
     public static async Task<string> AskNewAsync(CliConsole console, string user, CancellationToken cancellationToken)
     {
         if (!console.IsTerminal())
-            return FirstLine(
-                await StandardInput.ReadTextAsync(console, InputLimits.SecretBytesMax,
-                    bytes => TextDecoding.Decode(bytes), cancellationToken),
-                "standard input");
+            return FromInput(await StandardInput.ReadTextAsync(console, InputLimits.SecretBytesMax, cancellationToken));
         var password = Typed(console, $"New password for {user}");
         return password == Typed(console, "Repeat the password")
             ? password : throw new CommandException(ExitCode.Usage, "the passwords do not match");
+    }
+
+    private static string FromInput(byte[] text)
+    {
+        try
+        {
+            return FirstLine(TextDecoding.Decode(text), "standard input");
+        }
+        catch (TextInputException e)
+        {
+            throw StandardInput.Unusable(e.Message);
+        }
     }
 
     private static string FirstLine(string text, string source) => text.Split('\r', '\n')[0] is { Length: > 0 } line

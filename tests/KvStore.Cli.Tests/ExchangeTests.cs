@@ -12,6 +12,17 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         {"header":{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":4,"raft_term":2},"kvs":[{"key":"ZS8x","create_revision":2,"mod_revision":2,"version":1,"value":"b25l"},{"key":"ZS8y","create_revision":3,"mod_revision":4,"version":2,"lease":7587862094012345862}],"count":2}
         """;
 
+    /// <summary>Each input stores <c>{"city":"Málaga"}</c> under the key <c>saved</c>.</summary>
+    private static readonly (string Command, string Text)[] Inputs =
+    [
+        ("shell", "# A comment.\nput saved '{\"city\":\"Málaga\"}'\n"),
+        ("txn", "# A comment.\nmissing(saved)\n\nput saved '{\"city\":\"Málaga\"}'\n"),
+        ("update merge saved -", "{\n  \"city\":\"Málaga\"\n}\n"),
+        ("import", "{\"key\":\"first\",\"value\":\"\"}\n" + """{"key":"saved","value":"{\"city\":\"Málaga\"}"}""" + "\n"),
+        ("import", "{\n  \"key\": \"first\",\n  \"value\": \"\"\n}\n{\"key\": \"saved\",\n" + """ "value": "{\"city\":\"Málaga\"}" }"""),
+        ("import", "[\n" + """{"key":"first","value":""}, {"key":"saved","value":"{\"city\":\"Málaga\"}"}""" + "\n]\n"),
+    ];
+
     [Fact]
     public async Task What_was_exported_can_be_imported()
     {
@@ -133,7 +144,9 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("""{"header":{},"kvs":["Yg=="]}""", "expected a JSON object")]
     [InlineData("""{"header":{},"kvs":{"key":"Yg=="}}""", "kvs is not an array")]
     [InlineData("""{"header":{},"kvs":[{"key":"Yg=="}],"more":true,"count":9}""", "the etcd dump is incomplete")]
-    [InlineData("""[{"key":"b","value":"text"}]""", "line 2: item 1 of the array: flags is missing")]
+    [InlineData("""[{"key":"b","flags":0,"value":""},{"key":"c","value":"text"}]""", "item 2 of the array: flags is missing")]
+    [InlineData("""[{"key":"b","value":""},{"key":"c","flags":0,"value":""}]""", "item 2 of the array: unknown field 'flags'")]
+    [InlineData("{\n  \"key\": \"b\",\n", "line 2: the JSON is invalid or truncated")]
     [InlineData("""{"key":"b","value":"1\""", "line 2: the JSON is invalid or truncated")]
     [InlineData("""["b"]""", "line 2: expected a JSON object")]
     [InlineData("""{"value":"1"}""", "line 2: the object has neither key nor key_base64")]
@@ -179,6 +192,72 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         var import = await CliRun.OfBytesAsync(["import"], node.Endpoint, bytes);
         Assert.Equal((0, "1\n", ""), (import.ExitCode, import.Output, import.Error));
         Assert.Equal(line + "\n", await ExportAsync($"{name}/"));
+    }
+
+    [Theory]
+    [InlineData("utf-8", "", "\n")]
+    [InlineData("utf-8", "", "\r")]
+    [InlineData("utf-8", "\uFEFF", "\r\n")]
+    [InlineData("utf-16", "\uFEFF", "\r\n")]
+    [InlineData("utf-16BE", "\uFEFF", "\r")]
+    [InlineData("utf-32", "\uFEFF", "\n")]
+    public async Task Every_command_reads_every_variant_of_a_text(string encoding, string mark, string lineEnd)
+    {
+        foreach (var (command, text) in Inputs)
+        {
+            await CliRun.OfAsync(["del", "saved"], node.Endpoint);
+            await RunAsync(command, text);
+            Assert.Equal((command, "{\"city\":\"Málaga\"}\n"), (command, await GetAsync()));
+        }
+        await RunAsync("update patch saved -", "[\n{\"op\":\"replace\",\"path\":\"/city\",\"value\":\"Köln\"}\n]\n");
+        Assert.Equal("{\"city\":\"Köln\"}\n", await GetAsync());
+
+        async Task RunAsync(string command, string text)
+        {
+            var bytes = Encoding.GetEncoding(encoding).GetBytes(mark + text.ReplaceLineEndings(lineEnd));
+            var run = await CliRun.OfBytesAsync(command.Split(' '), node.Endpoint, bytes);
+            Assert.Equal((command, 0, ""), (command, run.ExitCode, run.Error));
+        }
+
+        async Task<string> GetAsync() => (await CliRun.OfAsync(["get", "saved"], node.Endpoint)).Output;
+    }
+
+    [Fact]
+    public async Task Every_command_explains_UTF16_without_a_byte_order_mark()
+    {
+        foreach (var (command, text) in Inputs)
+        {
+            var run = await CliRun.OfBytesAsync(command.Split(' '), node.Endpoint, Encoding.Unicode.GetBytes(text));
+            Assert.NotEqual(0, run.ExitCode);
+            Assert.Contains("UTF-16 without a byte order mark", run.Error, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_line_end_may_be_split_between_two_reads()
+    {
+        var (input, buffer, text) = (new TextInput(new MemoryStream("a\r\n\r\rb\n"u8.ToArray())), new byte[1], "");
+        while (await input.ReadAsync(buffer, default) > 0) text += (char)buffer[0];
+        Assert.Equal("a\n\n\nb\n", text);
+    }
+
+    [Fact]
+    public async Task The_JSON_of_a_scan_is_imported()
+    {
+        await ImportAsync("""{"key":"listed/1","value":"true"}""" + "\n" + """{"key":"listed/2","value_base64":"/w=="}""");
+        var (before, scan) =
+            (await ExportAsync("listed/"), await CliRun.OfAsync(["scan", "listed/", "-o", "json"], node.Endpoint));
+        await CliRun.OfAsync(["del", "--prefix", "listed/"], node.Endpoint);
+        Assert.Equal("2\n", (await ImportAsync(scan.Output)).Output);
+        Assert.Equal(before, await ExportAsync("listed/"));
+    }
+
+    [Fact]
+    public async Task A_watch_of_several_ranges_from_a_revision_names_the_options_of_kvctl()
+    {
+        var run = await CliRun.OfAsync(["watch", "--prefix", "", "--from-revision", "1"], node.Endpoint);
+        Assert.Equal(2, run.ExitCode);
+        Assert.Matches("--from-revision: .* Use --resume ", run.Error);
     }
 
     [Fact]

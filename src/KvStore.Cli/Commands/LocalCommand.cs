@@ -55,8 +55,8 @@ internal static class LocalCommand
         };
         var basePort = new Option<int>("--base-port")
         {
-            Description = "The client port of the first node. Its peer port is 100 higher, and its HTTP port for "
-                + "metrics and health checks is 200 higher",
+            Description = "The first node's port for gRPC and the HTTP API. Its peer port is 100 higher, and its "
+                + "port for the console, metrics and health checks is 200 higher",
             HelpName = "PORT", DefaultValueFactory = _ => 7101,
         };
         nodes.Validators.Add(r => Check(r.GetValueOrDefault<int>(), 1, NodesMax, "--nodes", r));

@@ -10,6 +10,8 @@ internal static class ShellCommand
 {
     public const string Name = "shell";
 
+    private const string Prompt = "kvctl> ";
+
     private const string Does = $"""
         Runs kvctl commands over one connection, with history and completion.
         The global options of the shell apply to each line that does not set them. Quote text as in kvctl txn.
@@ -59,27 +61,11 @@ internal static class ShellCommand
 
     private static async IAsyncEnumerable<string> ReadPlainAsync(CliConsole console, bool prompts)
     {
-        var input = new BufferedStream(console.Input);
-        while (true)
+        if (prompts) console.Error.Write(Prompt);
+        await foreach (var line in StandardInput.ReadLinesAsync(console, InputLimits.ScriptBytesMax))
         {
-            if (prompts) console.Error.Write("kvctl> ");
-            if (await Task.Run(() => ReadLine(input)) is not { } line) yield break;
             yield return line;
+            if (prompts) console.Error.Write(Prompt);
         }
-    }
-
-    /// <summary>Reads one line in any encoding, without a byte order mark. Returns null at the end.</summary>
-    private static string? ReadLine(BufferedStream input)
-    {
-        var bytes = new List<byte>();
-        int next;
-        while ((next = input.ReadByte()) is not (-1 or '\n'))
-        {
-            if (bytes.Count == InputLimits.ScriptBytesMax)
-                throw new CommandException(ExitCode.Usage,
-                    $"a line cannot be read: {InputLimits.Exceeded(InputLimits.ScriptBytesMax)}");
-            bytes.Add((byte)next);
-        }
-        return next == -1 && bytes.Count == 0 ? null : ByteText.Of([.. bytes]).TrimStart('\uFEFF');
     }
 }

@@ -87,10 +87,9 @@ internal static class TransactionCommand
     {
         if (options.When.Length + options.Then.Length + options.Else.Length == 0)
         {
-            return TransactionScript.Parse(
-                await StandardInput.ReadTextAsync(context.Console, InputLimits.ScriptBytesMax,
-                    bytes => ByteText.Of(TextDecoding.ToUtf8(bytes)), cancellationToken),
-                context.Keys);
+            var text =
+                await StandardInput.ReadTextAsync(context.Console, InputLimits.ScriptBytesMax, cancellationToken);
+            return TransactionScript.Parse(ByteText.Of(text), context.Keys);
         }
         var script = new TransactionScript(context.Keys);
         script.Compares.AddRange(options.When.Select(script.Compare));

@@ -80,7 +80,10 @@ internal static class UpdateCommand
         command.Add(noValue);
         return Runs(builder, command, [patch], async (parsed, context, token) =>
         {
-            var update = create(await ReadAsync(parsed.GetValue(patch)!, context, token));
+            var text = parsed.GetValue(patch)!;
+            var update = create(text == "-"
+                ? await StandardInput.ReadTextAsync(context.Console, InputLimits.ValueBytesMax, token)
+                : ByteText.Bytes(text));
             return parsed.GetValue(noValue) ? update.WithoutValue() : update;
         });
     }

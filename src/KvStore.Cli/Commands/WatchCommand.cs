@@ -113,6 +113,13 @@ internal static class WatchCommand
             // An interrupt is the normal way to end a watch.
             return ExitCode.Ok;
         }
+        catch (KvInvalidArgumentException e) when (options.Watch.FromRevision > 0)
+        {
+            // The SDK's messages name its own options.
+            throw new CommandException(ExitCodes.Of(e), e.Message
+                .Replace(nameof(KvWatchOptions.FromRevision), "--from-revision", StringComparison.Ordinal)
+                .Replace(nameof(KvWatchOptions.ResumeFrom), "--resume", StringComparison.Ordinal));
+        }
         return ExitCode.Ok;
     }
 }

@@ -33,7 +33,7 @@ internal static class ConsulExport
     public static EntryLine Read(JsonElement json, long line)
     {
         if (!IsEntry(json))
-            throw new FormatException("flags is missing, so the array is not the output of consul kv export");
+            throw new FormatException("flags is missing, although the first item indicates a Consul export");
         Fields.Check(json);
         var flags = EntryLine.Number(json.GetProperty("flags"), "flags");
         if (!json.TryGetProperty("key", out var key) || key.ValueKind != JsonValueKind.String)

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// A position in a dump that is one JSON document: etcd's <c>{"header":{…},"kvs":[{…},{…}],"count":2}</c> or Consul's
-/// <c>[{…},{…}]</c>.
+/// A position in a dump that is one JSON document: etcd's <c>{"header":{…},"kvs":[{…},{…}],"count":2}</c> or an array
+/// of entries, such as the output of <c>consul kv export</c> or <c>kvctl scan -o json</c>.
 /// </summary>
 internal sealed class DumpCursor
 {
@@ -14,7 +14,7 @@ internal sealed class DumpCursor
     private bool _isInKeys;
     private bool _isAtMore;
 
-    public bool IsConsul { get; private set; }
+    public bool IsArray { get; private set; }
 
     /// <summary>Whether etcd reported that it left keys out.</summary>
     public bool IsTruncated { get; private set; }
@@ -40,7 +40,7 @@ internal sealed class DumpCursor
         {
             switch (reader.TokenType, reader.CurrentDepth)
             {
-                case (JsonTokenType.StartArray, 0): IsConsul = true; break;
+                case (JsonTokenType.StartArray, 0): IsArray = true; break;
                 case (JsonTokenType.PropertyName, 1):
                     EtcdFields.Check(reader.GetString()!);
                     (_isInKeys, _isAtMore) = (reader.ValueTextEquals("kvs"u8), reader.ValueTextEquals("more"u8));
@@ -49,10 +49,10 @@ internal sealed class DumpCursor
                 case (JsonTokenType.EndObject or JsonTokenType.EndArray, 0): HasEnded = true; break;
                 case (not (JsonTokenType.StartArray or JsonTokenType.EndArray or JsonTokenType.Null), 1) when _isInKeys:
                     throw new FormatException("kvs is not an array");
-                case (not JsonTokenType.StartObject, 1) when IsConsul:
+                case (not JsonTokenType.StartObject, 1) when IsArray:
                 case (not JsonTokenType.StartObject, 2) when _isInKeys:
                     throw new FormatException("expected a JSON object");
-                case (JsonTokenType.StartObject, 1) when IsConsul:
+                case (JsonTokenType.StartObject, 1) when IsArray:
                 case (JsonTokenType.StartObject, 2) when _isInKeys:
                     if (!JsonDocument.TryParseValue(ref reader, out key)) return Stop(before);
                     Count++;

@@ -5,18 +5,19 @@ using KvStore.Protocol.Text;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Reads keys from JSON lines, and from the dumps of etcd and Consul in any layout. It holds no more than one key at
-/// a time.
+/// Reads keys from JSON objects, from arrays of them, and from the dumps of etcd and Consul, all in any layout. It
+/// holds no more than one key at a time.
 /// </summary>
 internal sealed class ImportReader(Stream input, KeyEncoding keys)
 {
     private const int EntryBytesMax = InputLimits.ImportEntryBytesMax;
 
-    private readonly Utf8Input _input = new(input);
+    private readonly TextInput _input = new(input);
     private byte[] _buffer = new byte[1 << 16];
     private int _start;
     private int _end;
     private bool _hasEnded;
+    private bool _isConsulExport;
     /// <summary>The one-based line number of the first unconsumed byte.</summary>
     private long _line = 1;
 
@@ -49,8 +50,14 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
                 continue;
             }
             if (length < 0) length = Left.Length;
-            if (ReadLine(length) is { } line) yield return line;
-            Consume(Math.Min(length + 1, Left.Length));
+            // Most inputs have one object per line, which needs no separate search for its end.
+            if (Left[..length].Trim(" \t"u8) is [(byte)'{', ..] and not [.., (byte)'}'])
+            {
+                while ((length = LengthOfObject()) == 0) await FillAsync(cancellationToken);
+            }
+            if (ReadObject(length) is { } read) yield return read;
+            Consume(length);
+            if (Left.StartsWith("\n"u8)) Consume(1);
         }
         if (isTruncated)
             throw new CommandException(ExitCode.Error, "the etcd dump is incomplete (\"more\":true): create it again "
@@ -58,13 +65,13 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
     }
 
     /// <summary>
-    /// Returns whether the input continues with an etcd or Consul dump instead of a JSON line, judging by its first
-    /// JSON members. Returns null if more input is needed.
+    /// Returns whether the input continues with an array or an etcd dump instead of a single entry, judging by its
+    /// first JSON members. Returns null if more input is needed.
     /// </summary>
     private bool? IsDump()
     {
         // Blank lines are consumed one by one, so that errors name the right line.
-        if (Left.TrimStart(" \t\r"u8).StartsWith("\n"u8)) return false;
+        if (Left.TrimStart(" \t"u8).StartsWith("\n"u8)) return false;
         var reader = new Utf8JsonReader(Left, isFinalBlock: false, default);
         try
         {
@@ -86,10 +93,17 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
         }
     }
 
-    private EntryLine? ReadLine(int length)
+    /// <summary>Returns the length of the object that starts the input, or 0 if more input is needed.</summary>
+    private int LengthOfObject() => Parse("", () =>
+    {
+        var reader = new Utf8JsonReader(Left, _hasEnded, default);
+        return reader.Read() && reader.TrySkip() ? (int)reader.BytesConsumed : 0;
+    });
+
+    private EntryLine? ReadObject(int length)
     {
         var line = _buffer.AsMemory(_start, length);
-        if (line.Span.Trim(" \t\r"u8).IsEmpty) return null;
+        if (line.Span.Trim(" \t"u8).IsEmpty) return null;
         return Parse("", () =>
         {
             using var json = JsonDocument.Parse(line);
@@ -102,20 +116,24 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
     private EntryLine? Step(DumpCursor answer)
     {
         JsonDocument? found = null;
-        var isArray = answer.IsConsul || (answer.Count == 0 && Left.TrimStart(" \t\r\n"u8).StartsWith("["u8));
-        Parse(isArray ? "" : $"key {answer.Count + 1} of the etcd dump: ", () =>
-        {
-            Consume(answer.Read(Left, _hasEnded, out found));
-            return default;
-        });
+        var isArray = answer.IsArray || (answer.Count == 0 && Left.TrimStart(" \t\n"u8).StartsWith("["u8));
+        Consume(Parse(isArray ? "" : $"key {answer.Count + 1} of the etcd dump: ",
+            () => answer.Read(Left, _hasEnded, out found)));
         if (found is null) return null;
         using (found)
-            return answer.IsConsul
-                ? Parse($"item {answer.Count} of the array: ", () => ConsulExport.Read(found.RootElement, _line))
+            return answer.IsArray
+                ? Parse($"item {answer.Count} of the array: ", () => ReadItem(answer, found.RootElement))
                 : Parse($"key {answer.Count} of the etcd dump: ", () => EntryLine.OfEtcd(found.RootElement, _line));
     }
 
-    private EntryLine Parse(string what, Func<EntryLine> parse)
+    /// <summary>The first item decides whether an array is a Consul export, whose values are base64.</summary>
+    private EntryLine ReadItem(DumpCursor array, JsonElement item)
+    {
+        if (array.Count == 1) _isConsulExport = ConsulExport.IsEntry(item);
+        return _isConsulExport ? ConsulExport.Read(item, _line) : EntryLine.Read(item, _line, keys);
+    }
+
+    private T Parse<T>(string what, Func<T> parse)
     {
         try
         {
@@ -159,7 +177,8 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
         try
         {
             // A read from a pipe cannot be cancelled, so an interrupt abandons it.
-            var read = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).WaitAsync(cancellationToken);
+            var read = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask()
+                .WaitAsync(cancellationToken);
             _end += read;
             _hasEnded = read == 0;
         }

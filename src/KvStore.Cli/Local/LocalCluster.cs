@@ -145,7 +145,9 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             return new object?[] { node.NodeId, process == ProcessState.Stopped ? "-" : node.ProcessId, answers,
                 node.ClientAddress, node.HttpAddress, node.Region };
         }));
-        string[] columns = ["node", "process", "state", "clients", "http", "region"];
+        // The JSON fields keep their released names, although "http" is not the port of the HTTP API.
+        string[] addresses = context.Format == OutputFormat.Json ? ["clients", "http"] : ["grpc+http", "console"];
+        string[] columns = ["node", "process", "state", .. addresses, "region"];
         var shown = state.Nodes.Exists(node => node.Region is not null) ? columns.Length : columns.Length - 1;
         context.Print(CommandOutput.List(columns[..shown], rows.Select(row => row[..shown])));
         return ExitCode.Ok;

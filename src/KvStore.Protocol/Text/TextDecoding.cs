@@ -8,6 +8,10 @@ internal static class TextDecoding
     /// <summary>The length of the longest byte order mark.</summary>
     public const int MarkBytesMax = 4;
 
+    /// <summary>The cause to report for a text with NUL bytes.</summary>
+    public const string HasNulBytes =
+        "it contains NUL bytes, so it is binary or UTF-16 without a byte order mark; save it as UTF-8";
+
     private static readonly Encoding Utf8 = new UTF8Encoding(true, throwOnInvalidBytes: true);
 
     /// <summary>
@@ -38,19 +42,16 @@ internal static class TextDecoding
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
         var text = Encoding.UTF8.GetString(ToUtf8(bytes));
-        if (text.Contains('\0', StringComparison.Ordinal))
-            throw new TextInputException(
-                "it contains NUL bytes, so it is binary or UTF-16 without a byte order mark; save it as UTF-8");
+        if (text.Contains('\0', StringComparison.Ordinal)) throw new TextInputException(HasNulBytes);
         if (DeclaredBy(bytes) is null or UTF8Encoding) RequireUtf8(bytes);
         return text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
     }
 
     /// <summary>
-    /// Removes a byte order mark and converts UTF-16 and UTF-32 to UTF-8. Other bytes are returned unchecked, for
-    /// formats that may contain binary keys and values.
+    /// Removes a byte order mark and converts UTF-16 and UTF-32 to UTF-8. Other bytes are returned unchecked.
     /// </summary>
     /// <exception cref="TextInputException">The bytes are not valid in the declared encoding.</exception>
-    public static ReadOnlySpan<byte> ToUtf8(ReadOnlySpan<byte> bytes)
+    private static ReadOnlySpan<byte> ToUtf8(ReadOnlySpan<byte> bytes)
     {
         if (DeclaredBy(bytes) is not { } encoding) return bytes;
         var content = bytes[encoding.Preamble.Length..];

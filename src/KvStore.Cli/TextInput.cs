@@ -1,0 +1,66 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Text;
+using KvStore.Protocol.Text;
+
+namespace KvStore.Cli;
+
+/// <summary>
+/// The reader of every text that kvctl takes from standard input. While the input is being read, it removes a byte
+/// order mark, converts UTF-16 and UTF-32 to UTF-8, and replaces every CRLF or CR with LF. Other bytes are returned
+/// unchecked, because scripts may contain binary keys and values.
+/// </summary>
+internal sealed class TextInput(Stream input)
+{
+    private Stream? _content;
+    private Encoding? _declared;
+    private bool _followsCarriageReturn;
+
+    /// <summary>Returns the number of bytes read, which is 0 at the end of the input.</summary>
+    /// <exception cref="TextInputException">The input contradicts its byte order mark, or needs one.</exception>
+    public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        _content ??= await OpenAsync(cancellationToken);
+        try
+        {
+            while (await _content.ReadAsync(buffer, cancellationToken) is var read and > 0)
+                if (ConvertLineEnds(buffer.Span[..read]) is var length and > 0) return length;
+            return 0;
+        }
+        catch (DecoderFallbackException e)
+        {
+            throw new TextInputException(TextDecoding.InvalidFor(_declared!), e);
+        }
+    }
+
+    /// <summary>Converts the line ends in place, and returns the new length.</summary>
+    private int ConvertLineEnds(Span<byte> text)
+    {
+        if (!_followsCarriageReturn && !text.Contains((byte)'\r')) return text.Length;
+        var length = 0;
+        foreach (var next in text)
+        {
+            if (next != '\n' || !_followsCarriageReturn) text[length++] = next == '\r' ? (byte)'\n' : next;
+            _followsCarriageReturn = next == '\r';
+        }
+        return length;
+    }
+
+    private async Task<Stream> OpenAsync(CancellationToken cancellationToken)
+    {
+        var reader = PipeReader.Create(input, new StreamPipeReaderOptions(bufferSize: 1 << 16, leaveOpen: true));
+        var start = (await reader.ReadAsync(cancellationToken)).Buffer;
+        // Wait for more bytes only if they may belong to a byte order mark, so that a short typed line runs at once.
+        if (start.FirstSpan is [0 or >= 0xEF, ..])
+        {
+            reader.AdvanceTo(start.Start);
+            start = (await reader.ReadAtLeastAsync(TextDecoding.MarkBytesMax, cancellationToken)).Buffer;
+        }
+        var mark = start.Slice(0, Math.Min(start.Length, TextDecoding.MarkBytesMax)).ToArray();
+        _declared = TextDecoding.DeclaredBy(mark);
+        if (_declared is null && mark is [0, ..] or [_, 0, ..]) throw new TextInputException(TextDecoding.HasNulBytes);
+        reader.AdvanceTo(start.GetPosition(_declared?.Preamble.Length ?? 0));
+        return _declared is null or UTF8Encoding
+            ? reader.AsStream() : Encoding.CreateTranscodingStream(reader.AsStream(), _declared, Encoding.UTF8);
+    }
+}
