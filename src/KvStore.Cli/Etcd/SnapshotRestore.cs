@@ -42,7 +42,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
             if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken);
             return await _migrations.CompleteAsync(status,
                 _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
-                cancellationToken);
+                HasBaseWrites(status.BaseRevision), cancellationToken);
         }
         catch (Exception e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
         {
@@ -58,6 +58,15 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
             throw;
         }
     }
+
+    /// <summary>
+    /// Whether a watch can start at the oldest revision. A deletion at that revision cannot be loaded, because the
+    /// compaction has removed its key, so the watch would miss it.
+    /// </summary>
+    private bool HasBaseWrites(ulong revision) => _content.Records
+        .SkipWhile(record => (ulong)record.ModRevision < revision)
+        .TakeWhile(record => (ulong)record.ModRevision == revision)
+        .Select(record => record.Version).DefaultIfEmpty().All(version => version > 0);
 
     private async Task LoadAccountsAsync(string keyspace, CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal;
@@ -78,13 +79,23 @@ public sealed class KvMigrations
     /// The keyspace has another revision, a key's lease is missing, or the migration was abandoned.
     /// </exception>
     public Task<KvMigrationStatus> CompleteAsync(KvMigrationStatus migration,
-        IReadOnlyDictionary<KvLeaseId, long> leaseSeconds, CancellationToken cancellationToken = default)
+        IReadOnlyDictionary<KvLeaseId, long> leaseSeconds, CancellationToken cancellationToken = default) =>
+        CompleteAsync(migration, leaseSeconds, hasBaseWrites: false, cancellationToken);
+
+    /// <inheritdoc cref="CompleteAsync(KvMigrationStatus, IReadOnlyDictionary{KvLeaseId, long}, CancellationToken)"/>
+    /// <param name="hasBaseWrites">Whether all writes of the base revision were loaded, and none is a deletion. From
+    /// cluster version 6 on, watches can then start at that revision.</param>
+    [OverloadResolutionPriority(-1)]
+    public Task<KvMigrationStatus> CompleteAsync(KvMigrationStatus migration,
+        IReadOnlyDictionary<KvLeaseId, long> leaseSeconds, bool hasBaseWrites,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(migration);
         ArgumentNullException.ThrowIfNull(leaseSeconds);
         var request = new CompleteMigrationRequest
         {
             Keyspace = migration.Keyspace, Id = migration.Id, Revision = migration.Revision,
+            HasBaseWrites = hasBaseWrites,
         };
         foreach (var (lease, seconds) in leaseSeconds)
             request.Leases.Add(new MigratedLease { Id = lease.Value, TtlSeconds = (ulong)seconds });

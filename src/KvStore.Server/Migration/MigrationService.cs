@@ -52,7 +52,7 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
             Complete = new()
             {
                 Revision = request.Revision, Leases = { request.Leases.Select(ToRecord) },
-                LeaseBytesMax = (ulong)limits.LeaseBytesMax,
+                LeaseBytesMax = (ulong)limits.LeaseBytesMax, HasBaseWrites = request.HasBaseWrites,
             },
         }, context);
 

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
@@ -76,7 +77,7 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         if (command.Revision != migration.Revision.Value || migration.HasPendingRecords)
             return new(RefusalCode.MigrationAtOtherRevision, command.Revision);
         if (leases.GrantAndAttach(range, command) is { } refusal) return refusal;
-        range.Store.Compact(HistoryFloor(migration));
+        range.Store.Compact(HistoryFloor(migration, command));
         var properties = range.Properties.CompactTo(range.Store.CompactRevision);
         if (migration.BaseRevision > First) properties = properties.RequestCompaction(migration.BaseRevision);
         migration.Complete();
@@ -88,10 +89,13 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
 
     /// <summary>
     /// Returns the compaction revision of a migrated range. The history up to the base revision is incomplete, because
-    /// it lacks deletions and overwritten values. The newest revision of an etcd keyspace always stays uncompacted.
+    /// it lacks deletions and overwritten values. The newest revision of an etcd keyspace always stays uncompacted, and
+    /// so does a base revision whose own writes are complete.
     /// </summary>
-    private static Revision HistoryFloor(RangeMigration migration) =>
+    private Revision HistoryFloor(RangeMigration migration, CompleteMigration command) =>
         migration.BaseRevision <= First ? Revision.Zero
+            : command.HasBaseWrites && ClusterFeature.WatchesAtBaseRevision.IsEnabledAt(entry.ClusterVersion)
+            ? new Revision(migration.BaseRevision.Value - 1)
             : new Revision(Math.Min(migration.BaseRevision.Value, migration.Revision.Value - 1));
 
     private static CommandResult Progress(HostedRange range) => new(CommandStatus.Ok, range.Revision)

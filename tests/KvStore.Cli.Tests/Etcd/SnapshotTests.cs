@@ -176,6 +176,30 @@ public sealed class SnapshotTests : IDisposable
         await AssertCompactedAtAsync(cluster, 1_000_000_002);
     }
 
+    [Fact]
+    public async Task A_watch_starts_at_the_compaction_revision_unless_that_has_deleted_a_key()
+    {
+        await using var cluster = await KvTestCluster.StartAsync(1);
+        var content = SnapshotFileTests.Content(records: 9) with { Compaction = 3 };
+        var deleting = content with
+        {
+            Records = content.Records.Select((put, i) => i == 4 ? new() { Key = put.Key, ModRevision = 3 } : put),
+        };
+        await File.WriteAllBytesAsync(In("a.db"), await SnapshotFileTests.BytesOfAsync(content));
+        await File.WriteAllBytesAsync(In("b.db"), await SnapshotFileTests.BytesOfAsync(deleting));
+        await cluster.Client.Keyspaces.CreateAsync("second", new() { IsEtcd = true });
+
+        await RestoreAsync(cluster, In("a.db"), exitCode: 0);
+        await RestoreAsync(cluster, In("b.db"), exitCode: 0, "--keyspace", "second");
+
+        using var channel = EtcdProcess.Connect(cluster.Endpoints[0]);
+        Assert.Equal([3, 3, 3, 4, 4, 4], (await EventsAsync(channel, 3, 4)).Select(each => each.Kv.ModRevision));
+        await Assert.ThrowsAsync<KvCompactedException>(
+            async () => await cluster.Client.Keyspace("etcd").GetAsync("k0", new() { Revision = 2 }));
+        await Assert.ThrowsAsync<KvCompactedException>(async () => await cluster.Client.Keyspace("second")
+            .WatchAsync(KvRange.All, new() { FromRevision = 3 }).FirstAsync());
+    }
+
     /// <summary>Checks a keyspace with one key from revision 2, whose revision was then raised.</summary>
     private static async Task AssertCompactedAtAsync(KvTestCluster cluster, long revision)
     {
