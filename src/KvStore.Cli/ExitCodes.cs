@@ -11,8 +11,8 @@ internal static class ExitCodes
           0  success
           1  other error
           2  invalid arguments or options
-          3  not found: the key, keyspace, node, group, lease or lock does not exist
-          4  comparison failed: a key is not as expected
+          3  not found: the key, keyspace, index, node, group, lease or lock does not exist
+          4  comparison failed: a key is not as expected, or a unique value is taken
           5  unavailable: no node could serve the call, or all nodes were overloaded
           6  timeout: a write may have taken effect
           7  fenced: the fencing token is not the newest
@@ -29,6 +29,7 @@ internal static class ExitCodes
         KvBackupException { Error: KvBackupError.PermissionDenied } => ExitCode.Permission,
         KvInvalidArgumentException { Reason: KvErrorReason.MemoryFull } => ExitCode.Unavailable,
         KvException { Reason: KvErrorReason.OutOfBounds or KvErrorReason.PatchTestFailed } => ExitCode.CompareFailed,
+        KvException { Reason: KvErrorReason.UniqueViolation } => ExitCode.CompareFailed,
         KvInvalidArgumentException or KvNotColocatedException => ExitCode.Usage,
         KvNotFoundException or KvLockNotFoundException or KvLeaseNotFoundException => ExitCode.NotFound,
         KvUnavailableException or KvResourceExhaustedException => ExitCode.Unavailable,

@@ -106,6 +106,7 @@ internal static class Kvctl
         group.Add(UpdateCommand.Build(builder));
         group.Add(TtlCommand.Build(builder));
         group.Add(ScanCommand.Build(builder));
+        group.Add(IndexCommand.Build(builder));
         group.Add(TransactionCommand.Build(builder));
         group.Add(WatchCommand.Build(builder));
         group.Add(CompactCommand.Build(builder));

@@ -100,20 +100,26 @@ internal static class ScanCommand
         {
             var count = found?.Count ?? await (snapshot?.CountAsync(options.Range, cancellationToken)
                 ?? client.CountAsync(options.Range, options.Scan, cancellationToken));
-            context.Print(
-                new CommandOutput
-                {
-                    Columns = ["count"], Rows = [[count]], IsList = false, Text = Encoding.UTF8.GetBytes($"{count}\n"),
-                });
+            PrintCount(count, context);
             return ExitCode.Ok;
         }
         var entries = found?.Entries.ToAsyncEnumerable()
             ?? snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
             ?? client.ScanAsync(options.Range, options.Scan, cancellationToken);
-        if (context.Format == OutputFormat.Text)
-            await StreamAsync(entries, options.Scan.Content, context);
-        else context.Print(await CollectAsync(entries, options.Scan.Content, context.Keys));
+        await PrintAsync(entries, options.Scan.Content, context);
         return ExitCode.Ok;
+    }
+
+    public static void PrintCount(long count, CommandContext context) => context.Print(new CommandOutput
+    {
+        Columns = ["count"], Rows = [[count]], IsList = false, Text = Encoding.UTF8.GetBytes($"{count}\n"),
+    });
+
+    public static async Task PrintAsync(IAsyncEnumerable<KvEntry> entries, KvScanContent content,
+        CommandContext context)
+    {
+        if (context.Format == OutputFormat.Text) await StreamAsync(entries, content, context);
+        else context.Print(await CollectAsync(entries, content, context.Keys));
     }
 
     private static async Task StreamAsync(IAsyncEnumerable<KvEntry> entries, KvScanContent content,

@@ -1,0 +1,160 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+using KvStore.Client.Indexes;
+
+namespace KvStore.Cli.Commands;
+
+internal static class IndexCommand
+{
+    private static readonly string[] StatusColumns =
+        ["prefix", "index", "fields", "unique", "state", "records_read", "records_estimate", "failure"];
+
+    public static Command Build(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("index",
+            "Creates, queries, verifies and drops secondary indexes on JSON values.", "kvctl index list");
+        command.Add(Create(builder));
+        command.Add(List(builder));
+        command.Add(IndexQueryCommand.Build(builder));
+        command.Add(Verify(builder));
+        command.Add(Drop(builder));
+        return command;
+    }
+
+    private static Command Create(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("create",
+            "Creates an index on the JSON values under a prefix, and waits until the cluster has built it. Repeating "
+            + "the command changes nothing, or restarts a build that has failed. Exits with code 4 at a duplicate.",
+            "kvctl index create users/ email --field /email --lowercase --unique");
+        var index = new IndexArguments(command);
+        var field = new Option<string[]>("--field")
+        {
+            Description = "A JSON Pointer, such as /address/city or /age:integer; may be repeated. TYPE is "
+                + $"{IndexFieldText.TypeNames}, and TYPE[] indexes each element of an array. Default type: text",
+            HelpName = "POINTER[:TYPE]", Required = true,
+        };
+        var lowercase = new Option<bool>("--lowercase") { Description = "Compare all text fields in lower case" };
+        var unique = new Option<bool>("--unique") { Description = "Refuse two records with the same values" };
+        var noWait = new Option<bool>("--no-wait") { Description = "Do not wait for the build" };
+        foreach (var option in (Option[])[field, lowercase, unique, noWait]) command.Add(option);
+        return builder.Runs(command, (parsed, context, token) =>
+        {
+            var (prefix, name) = index.Read(parsed, context);
+            KvIndexField[] fields = [.. parsed.GetRequiredValue(field).Select(IndexFieldText.Parse)];
+            var definition = new KvIndexDefinition(prefix, name, parsed.GetValue(lowercase) ? Lowered(fields) : fields)
+            {
+                IsUnique = parsed.GetValue(unique),
+            };
+            return context.WithClientAsync(async client =>
+            {
+                var status = await (parsed.GetValue(noWait)
+                    ? client.Indexes.BeginCreateAsync(definition, token)
+                    : client.Indexes.CreateAsync(definition, new BuildProgress(context.Console), token));
+                context.Print(CommandOutput.One([.. StatusColumns.Zip(RowOf(status, context.Keys))]));
+            }, token);
+        });
+    }
+
+    private static KvIndexField[] Lowered(KvIndexField[] fields) =>
+        fields.Any(field => field.Type == KvIndexFieldType.Text)
+            ? [.. fields.Select(field => field with { IsLowercase = field.Type == KvIndexFieldType.Text })]
+            : throw new CommandException(ExitCode.Usage, "--lowercase needs a field of the type text");
+
+    private static Command List(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("list",
+            "Lists the indexes of the keyspace with their fields, their state and the progress of their build.",
+            "kvctl index list users/");
+        var prefix = new PrefixArgument("List only the indexes whose prefix starts with this one");
+        prefix.AddTo(command);
+        return builder.Runs(command, (parsed, context, token) => context.WithClientAsync(async client =>
+        {
+            var indexes = await client.Indexes.ListAsync(context.Keys.Read(prefix.Read(parsed) ?? ""), token);
+            context.Print(CommandOutput.List(StatusColumns, indexes.Select(index => RowOf(index, context.Keys))));
+        }, token));
+    }
+
+    private static Command Verify(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("verify",
+            "Compares an index with its records while writes continue. Exits with code 1 if a problem remains.",
+            "kvctl index verify users/ email --repair");
+        var index = new IndexArguments(command);
+        var repair = new Option<bool>("--repair") { Description = "Add missing entries and delete stale ones" };
+        command.Add(repair);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            var (prefix, name) = index.Read(parsed, context);
+            await using var client = await context.ConnectAsync(token);
+            return Report(await (parsed.GetValue(repair)
+                ? client.Indexes.RepairAsync(prefix, name, token)
+                : client.Indexes.VerifyAsync(prefix, name, token)), context);
+        });
+    }
+
+    internal static ExitCode Report(KvIndexVerification result, CommandContext context)
+    {
+        List<(string, object?)> fields =
+        [
+            ("records", result.Records), ("entries", result.Entries), ("problems", result.ProblemCount),
+            ("repaired", result.RepairedCount),
+        ];
+        var details = CommandOutput.List(["kind", "key", "repaired", "message"], result.Problems.Select(problem =>
+            (object?[])[NameOf(problem.Kind), context.Keys.Write(problem.Key), problem.IsRepaired, problem.Message]));
+        if (context.Format == OutputFormat.Json) fields.Add(("details", details));
+        else if (result.Problems.Count > 0) context.Print(details);
+        context.Print(CommandOutput.One([.. fields]));
+        if (result.ProblemCount == result.RepairedCount) return ExitCode.Ok;
+        context.Console.Error.WriteLine("kvctl: the index does not match its records; --repair corrects missing and "
+            + "stale entries, and duplicate or invalid records must be changed or deleted");
+        return ExitCode.Error;
+    }
+
+    private static Command Drop(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("drop",
+            "Removes an index and keeps its records. Exits with code 3 if the index does not exist.",
+            "kvctl index drop users/ email");
+        var index = new IndexArguments(command);
+        return builder.Runs(command, (parsed, context, token) => context.WithClientAsync(async client =>
+        {
+            var (prefix, name) = index.Read(parsed, context);
+            // The result of the drop cannot tell a misspelt name from a drop whose first response was lost.
+            await client.Indexes.DescribeAsync(prefix, name, token);
+            await client.Indexes.DropAsync(prefix, name, token);
+            context.Print(
+                CommandOutput.One(("prefix", context.Keys.Write(prefix)), ("index", name), ("state", "dropped")));
+        }, token));
+    }
+
+    private static object?[] RowOf(KvIndexStatus index, KeyEncoding keys) =>
+    [
+        keys.Write(index.Definition.Prefix), index.Definition.Name,
+        string.Join(',', index.Definition.Fields.Select(IndexFieldText.Of)), index.Definition.IsUnique,
+        index.State.ToString().ToLowerInvariant(), index.RecordsIndexed,
+        index.RecordsEstimate > 0 ? index.RecordsEstimate : null, index.Failure?.Message,
+    ];
+
+    private static string NameOf(KvIndexProblemKind kind) => kind switch
+    {
+        KvIndexProblemKind.MissingEntry => "missing",
+        KvIndexProblemKind.StaleEntry => "stale",
+        KvIndexProblemKind.Duplicate => "duplicate",
+        _ => "invalid",
+    };
+
+    /// <summary>Prints a line whenever the build has advanced.</summary>
+    private sealed class BuildProgress(CliConsole console) : IProgress<KvIndexStatus>
+    {
+        private long _shown;
+
+        public void Report(KvIndexStatus value)
+        {
+            if (value.RecordsIndexed == _shown) return;
+            (_shown, console.ReportsProgress) = (value.RecordsIndexed, true);
+            var total = value.RecordsEstimate > 0 ? $" of about {value.RecordsEstimate}" : "";
+            console.Error.WriteLine($"kvctl: the build has read {value.RecordsIndexed}{total} records");
+        }
+    }
+}

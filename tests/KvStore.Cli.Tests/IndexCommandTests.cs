@@ -1,0 +1,87 @@
+using System.Text.Json;
+using KvStore.Cli.Commands;
+using KvStore.Client.Indexes;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Cli.Tests;
+
+public sealed class IndexCommandTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    [Fact]
+    public async Task An_index_is_created_follows_every_command_and_is_dropped()
+    {
+        const string Create = "index create users/ email --field /email --lowercase --unique";
+        await RunAsync("""put users/1 {"email":"Ann@example.com"}""");
+        await RunAsync("""put users/2 {"email":"ann@example.com"}""");
+        Assert.Matches("users/[12].*users/[12]", await FailAsync(Create, 4));
+        Assert.Matches(@"email +/email:lowercase +yes +failed .*users/2", await RunAsync("index list users/"));
+        await FailAsync("index query users/ email", 1);
+
+        await RunAsync("del users/2");
+        Assert.Contains(" ready ", await RunAsync(Create));
+        await RunAsync(Create);
+        await FailAsync("index create users/ email --field /email", 1);
+        Assert.Contains("email", await FailAsync("""put users/2 {"email":"ANN@example.com"}""", 4));
+        await RunAsync("""update merge users/1 {"email":"ann@example.org"}""");
+        await RunAsync("""put users/2 {"email":"ann@example.com"}""");
+        Assert.Equal("users/1\t{\"email\":\"ann@example.org\"}\n", await RunAsync("index query users/ email Ann@Example.org"));
+        await RunAsync("del users/1");
+        Assert.Equal("users/2\n", await RunAsync("index query users/ email --starts-with ann --keys-only"));
+        var verified = JsonDocument.Parse(await RunAsync("index verify users/ email --repair -o json")).RootElement;
+        Assert.Equal((1, 0), (verified.GetProperty("records").GetInt32(), verified.GetProperty("problems").GetInt32()));
+
+        await RunAsync("index drop users/ email");
+        await FailAsync("index drop users/ email", 3);
+        await FailAsync("index query users/ email", 3);
+    }
+
+    [Fact]
+    public async Task A_query_parses_its_values_as_the_types_of_the_fields_and_reads_all_pages()
+    {
+        var lines = Enumerable.Range(-5, 1010).Select(n => $$"""{"key":"jobs/{{n}}","value":"{\"tags\":[\"a\",\"7\"],\"n\":{{n}}}"}""");
+        await RunAsync("index create jobs/ tag --field /tags:text[] --field /n:integer");
+        await RunAsync("import", string.Join('\n', lines));
+
+        Assert.Equal(1010, (await RunAsync("index query jobs/ tag 7")).Count('\n'));
+        Assert.Equal("jobs/10\njobs/9\n", await RunAsync("index query jobs/ tag a --through 10 --reverse --limit 2 --keys-only"));
+        Assert.Equal("3\n", await RunAsync("index query jobs/ tag a --after -2 --before 2 --count"));
+        await FailAsync("index query jobs/ tag a ten", 2);
+    }
+
+    [Theory]
+    [InlineData("index create p/ i", "--field")]
+    [InlineData("index create p/ i --field /age:int", "'int' is not a type")]
+    [InlineData("index create p/ i --field /age:integer --lowercase", "needs a field of the type text")]
+    [InlineData("index create p/ i --field age", "age")]
+    [InlineData("index query p/ i --from 1 --after 2", "--from cannot be combined with --after")]
+    public async Task Wrong_usage_is_explained(string command, string mention) =>
+        Assert.Contains(mention, await FailAsync(command, 2));
+
+    [Fact]
+    public void A_problem_that_remains_is_printed_and_fails_the_verification()
+    {
+        var output = new MemoryStream();
+        using var console = new CliConsole(output, TextWriter.Null, Stream.Null, _ => null);
+        var globals = new GlobalOptions();
+        var context = globals.Read(Kvctl.Build(console, globals, null).Parse("index list"), console, null);
+        var problem = new KvIndexProblem(KvIndexProblemKind.MissingEntry, "users/1", default, "No entry.", false);
+
+        Assert.Equal(ExitCode.Error, IndexCommand.Report(new(2, 1, 1, 0, [problem]), context));
+        Assert.Matches("missing +users/1 +no +No entry", System.Text.Encoding.UTF8.GetString(output.ToArray()));
+        Assert.Equal(ExitCode.Ok, IndexCommand.Report(new(2, 1, 1, 1, [problem with { IsRepaired = true }]), context));
+    }
+
+    private async Task<string> RunAsync(string command, string input = "")
+    {
+        var run = await CliRun.OfAsync([.. command.Split(' '), "--timeout", "60s"], node.Endpoint, input);
+        Assert.Equal((0, ""), (run.ExitCode, run.Error));
+        return run.Output;
+    }
+
+    private async Task<string> FailAsync(string command, int exitCode)
+    {
+        var run = await CliRun.OfAsync([.. command.Split(' '), "--timeout", "60s"], node.Endpoint);
+        Assert.True(run.ExitCode == exitCode, $"exit code {run.ExitCode}: {run.Error}");
+        return run.Error;
+    }
+}
