@@ -17,6 +17,7 @@ builder.Services.ConfigureHttpJsonOptions(json =>
 });
 
 var app = builder.Build();
+await app.Services.GetRequiredService<Shop>().BuildIndexesAsync();
 var api = app.MapGroup("").AddEndpointFilter(async (context, next) =>
 {
     try

@@ -8,15 +8,17 @@ public sealed class Shop(IKvClient client)
     public const string Outbox = "outbox/order/";
 
     private static readonly KvIndex<Customer> ByEmail =
-        new("email", customer => [customer.Email.ToLowerInvariant()]) { IsUnique = true };
-    private static readonly KvIndex<Order> ByCustomer = new("customer", order => [order.Customer]);
+        KvIndex.Unique<Customer>("email", customer => customer.Email.ToLowerInvariant());
+    private static readonly KvIndex<Order> ByCustomer = KvIndex.On<Order>("customer", order => order.Customer);
 
     private readonly KvCollection<Customer> _customers = new(client, "customers", customer => [customer.Id], ByEmail);
     private readonly KvCollection<Order> _orders = new(client, "orders", order => [order.Id], ByCustomer);
 
+    public Task BuildIndexesAsync() => Task.WhenAll(_customers.BuildIndexesAsync(), _orders.BuildIndexesAsync());
+
     public Task SaveAsync(Customer customer) => _customers.PutAsync(customer);
 
-    public Task<Customer?> FindCustomerAsync(string email) => _customers.FindAsync(ByEmail, [email.ToLowerInvariant()]);
+    public Task<Customer?> FindCustomerAsync(string email) => _customers.FindAsync(ByEmail, [email]);
 
     public async Task<long> AddStockAsync(string product, int count) =>
         (await client.UpdateAsync(KvKey.Of("stock", product), KvUpdate.Increment(count, minimum: 0))).Number;

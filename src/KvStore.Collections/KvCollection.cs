@@ -6,35 +6,37 @@ using KvStore.Collections.Internal;
 namespace KvStore.Collections;
 
 /// <summary>
-/// Records of one type with a primary key and indexes, which every write maintains in the same transaction. The object
-/// holds only the declaration and is thread-safe.
+/// Records of one type with a primary key and secondary indexes, which the cluster maintains on every write. The object
+/// is thread-safe. Keep it, because its first write or query compares the declared indexes with those of the cluster.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A record is stored under <c>KvKey.Of(name, primaryKey…)</c>, where it can also be read and watched directly. Write
-/// it only through a collection, because other writes bypass the indexes. All other keys start with the name and a dot.
+/// A record is stored under <c>KvKey.Of(name, primaryKey…)</c>, where any client can read, watch and write it. Only a
+/// collection with the client-side indexes of release 0.5.0 must not be written directly.
 /// </para>
 /// <para>
-/// Each call is strictly serializable. The overloads with a transaction or a snapshot need one of the same keyspace and
-/// prefix as the collection.
+/// Each call is strictly serializable. The overloads with a transaction or a snapshot need one of the collection's
+/// keyspace, and always use the collection's own prefix.
 /// </para>
 /// </remarks>
 public sealed class KvCollection<T> where T : class
 {
     private readonly IKvOperations _keys;
     private readonly Schema<T> _schema;
+    private readonly RecordReader<T> _reader;
     private readonly RecordWriter<T> _writer;
+    private readonly ServerIndexes<T> _server;
     private readonly IndexBuilder<T> _builder;
 
     /// <summary>
-    /// Declares a collection without contacting the cluster. The first write to a new collection creates its indexes.
-    /// An index that is declared later takes effect only through <see cref="BuildIndexesAsync"/>.
+    /// Declares a collection without contacting the cluster. <see cref="BuildIndexesAsync"/> creates its indexes.
     /// </summary>
     /// <param name="keys">The client or keyspace, whose serializer converts the records.</param>
     /// <param name="name">The name, which consists of ASCII letters, digits, <c>-</c> and <c>_</c>.</param>
     /// <param name="primaryKey">Returns the fields that identify a record, such as <c>user => [user.Id]</c>.</param>
     /// <param name="indexes">The indexes.</param>
-    /// <exception cref="KvInvalidArgumentException">The name is invalid, or two indexes have the same name.</exception>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid, two indexes have the same name, or a field
+    /// cannot be indexed.</exception>
     public KvCollection(IKvOperations keys, string name, Func<T, KvKeyPart[]> primaryKey, params KvIndex<T>[] indexes)
     {
         ArgumentNullException.ThrowIfNull(keys);
@@ -42,7 +44,9 @@ public sealed class KvCollection<T> where T : class
         ArgumentNullException.ThrowIfNull(indexes);
         _keys = keys;
         _schema = new Schema<T>(keys, Names.Validate(name, "a collection"), primaryKey, indexes);
-        _writer = new RecordWriter<T>(_schema);
+        _reader = new RecordReader<T>(keys, _schema);
+        _writer = new RecordWriter<T>(keys, _schema);
+        _server = new ServerIndexes<T>(keys, _schema);
         _builder = new IndexBuilder<T>(keys, _schema);
     }
 
@@ -52,128 +56,178 @@ public sealed class KvCollection<T> where T : class
 
     /// <inheritdoc cref="GetAsync(KvKeyPart[], CancellationToken)"/>
     public async ValueTask<T?> GetAsync(IKvReader reader, KvKeyPart[] primaryKey,
-        CancellationToken cancellationToken = default) =>
-        await reader.GetAsync(_schema.KeyOf(primaryKey), cancellationToken).ConfigureAwait(false) is { } entry
+        CancellationToken cancellationToken = default)
+    {
+        reader = await _keys.JoinAsync(reader, cancellationToken).ConfigureAwait(false);
+        return await reader.GetAsync(_schema.KeyOf(primaryKey), cancellationToken).ConfigureAwait(false) is { } entry
             ? _schema.Deserialize(entry) : null;
+    }
 
     /// <summary>Stores a record, and replaces any record with the same primary key.</summary>
     /// <exception cref="KvUniqueViolationException">Another record has the same value in a unique index.</exception>
-    /// <exception cref="KvPreconditionFailedException">The stored collection has an index that this declaration lacks,
-    /// so the write could not maintain it.</exception>
+    /// <exception cref="KvPreconditionFailedException">The stored indexes differ from the declared ones, or an index
+    /// cannot hold the record.</exception>
     public Task PutAsync(T record, CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => PutAsync(transaction, record, cancellationToken), cancellationToken);
+        StoreAsync(null, record, ExistingRecord.Replace, cancellationToken);
 
     /// <inheritdoc cref="PutAsync(T, CancellationToken)"/>
     public Task PutAsync(IKvTransactionContext transaction, T record, CancellationToken cancellationToken = default) =>
-        _writer.StoreAsync(transaction, record, ExistingRecord.Replace, cancellationToken);
+        StoreAsync(NotNull(transaction), record, ExistingRecord.Replace, cancellationToken);
 
     /// <summary>Stores a new record.</summary>
     /// <exception cref="KvUniqueViolationException">Another record has the same primary key, or the same value in a
     /// unique index.</exception>
-    /// <exception cref="KvPreconditionFailedException">The stored collection has an index that this declaration lacks.
-    /// </exception>
+    /// <exception cref="KvPreconditionFailedException">The stored indexes differ from the declared ones, or an index
+    /// cannot hold the record.</exception>
     public Task InsertAsync(T record, CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => InsertAsync(transaction, record, cancellationToken), cancellationToken);
+        StoreAsync(null, record, ExistingRecord.Refuse, cancellationToken);
 
     /// <inheritdoc cref="InsertAsync(T, CancellationToken)"/>
     public Task InsertAsync(IKvTransactionContext transaction, T record,
         CancellationToken cancellationToken = default) =>
-        _writer.StoreAsync(transaction, record, ExistingRecord.Refuse, cancellationToken);
+        StoreAsync(NotNull(transaction), record, ExistingRecord.Refuse, cancellationToken);
 
     /// <summary>Deletes the record with a primary key, and returns whether it existed.</summary>
-    /// <exception cref="KvPreconditionFailedException">The stored collection has an index that this declaration lacks.
-    /// </exception>
+    /// <exception cref="KvPreconditionFailedException">The stored indexes differ from the declared ones.</exception>
     public Task<bool> DeleteAsync(KvKeyPart[] primaryKey, CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => DeleteAsync(transaction, primaryKey, cancellationToken), cancellationToken);
+        RemoveAsync(null, primaryKey, cancellationToken);
 
     /// <inheritdoc cref="DeleteAsync(KvKeyPart[], CancellationToken)"/>
     public Task<bool> DeleteAsync(IKvTransactionContext transaction, KvKeyPart[] primaryKey,
         CancellationToken cancellationToken = default) =>
-        _writer.DeleteAsync(transaction, primaryKey, cancellationToken);
+        RemoveAsync(NotNull(transaction), primaryKey, cancellationToken);
 
     /// <summary>Returns the first record with the given leading fields in an index, or null if there is none.</summary>
     /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
     public Task<T?> FindAsync(KvIndex<T> index, KvKeyPart[] values, CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => FindAsync(transaction, index, values, cancellationToken), cancellationToken);
+        FirstAsync(QueryAsync(index, new() { Equal = values, Size = 1 }, cancellationToken));
 
     /// <inheritdoc cref="FindAsync(KvIndex{T}, KvKeyPart[], CancellationToken)"/>
-    public async Task<T?> FindAsync(IKvReader reader, KvIndex<T> index, KvKeyPart[] values,
-        CancellationToken cancellationToken = default)
-    {
-        var query = new KvCollectionQuery { Equal = values, Size = 1 };
-        var page = await QueryAsync(reader, index, query, cancellationToken).ConfigureAwait(false);
-        return page.Items is [var record] ? record : null;
-    }
+    public Task<T?> FindAsync(IKvReader reader, KvIndex<T> index, KvKeyPart[] values,
+        CancellationToken cancellationToken = default) =>
+        FirstAsync(QueryAsync(reader, index, new() { Equal = values, Size = 1 }, cancellationToken));
 
-    /// <summary>Reads a page of an index, and fetches its records in one batch.</summary>
+    /// <summary>
+    /// Reads a page of an index. The page is consistent, and never conflicts with writes. It ends at 1,000 records or
+    /// about 1 MiB, so it may be short and still have a cursor.
+    /// </summary>
     /// <exception cref="KvInvalidArgumentException">The index is not declared, or the query or its cursor is invalid.
     /// </exception>
-    /// <exception cref="KvPreconditionFailedException">The index has not been built completely, or it does not match
-    /// the records.</exception>
+    /// <exception cref="KvPreconditionFailedException">The index has not been built completely, or the stored indexes
+    /// differ from the declared ones.</exception>
     public Task<KvPage<T>> QueryAsync(KvIndex<T> index, KvCollectionQuery? query = null,
+        CancellationToken cancellationToken = default) => ReadPageAsync(null, index, query ?? new(), cancellationToken);
+
+    /// <summary>Reads a page of an index in a transaction. Only a client-side index accepts a snapshot too.</summary>
+    /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
+    public Task<KvPage<T>> QueryAsync(IKvReader reader, KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => QueryAsync(transaction, index, query, cancellationToken), cancellationToken);
+        ReadPageAsync(NotNull(reader), index, query ?? new(), cancellationToken);
 
-    /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)"/>
-    public async Task<KvPage<T>> QueryAsync(IKvReader reader, KvIndex<T> index, KvCollectionQuery? query = null,
-        CancellationToken cancellationToken = default)
-    {
-        index = _schema.Declared(index);
-        var catalog = await _schema.ReadCatalogAsync(reader, cancellationToken).ConfigureAwait(false);
-        if (_schema.StateOf(index, catalog) != IndexState.Ready)
-            throw new KvPreconditionFailedException(
-                $"{_schema.Describe(index.Name)} has not been built completely. Call BuildIndexesAsync.");
-        var page = await (query ?? new()).ScanAsync(reader, _schema.EntriesOf(index.Name), cancellationToken)
-            .ConfigureAwait(false);
-        var records = await reader.GetAsync(page.Items.Select(entry => entry.Value), cancellationToken)
-            .ConfigureAwait(false);
-        return new([.. page.Items.Zip(records, Verify)], page.NextCursor);
+    /// <summary>Counts the records that a query selects. Its order, size and cursor are ignored.</summary>
+    /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
+    public Task<long> CountAsync(KvIndex<T> index, KvCollectionQuery? query = null,
+        CancellationToken cancellationToken = default) =>
+        _server.CountAsync(null, _schema.Declared(index), query ?? new(), cancellationToken);
 
-        T Verify(KvEntry entry, KvEntry? stored) =>
-            stored is { } found && _schema.Deserialize(found) is var record
-                && _schema.EntryOf(index, found.Key, record) == entry.Key
-                ? record
-                : throw new KvPreconditionFailedException(
-                    $"{_schema.Describe(index.Name)} does not match the record '{entry.Value}'. Either its fields were "
-                    + "changed without renaming it, or the record was written without the collection. Call "
-                    + "DropIndexAsync and then BuildIndexesAsync.");
-    }
+    /// <inheritdoc cref="CountAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)"/>
+    public Task<long> CountAsync(IKvTransactionContext transaction, KvIndex<T> index, KvCollectionQuery? query = null,
+        CancellationToken cancellationToken = default) =>
+        _server.CountAsync(NotNull(transaction), _schema.Declared(index), query ?? new(), cancellationToken);
 
     /// <summary>Reads a page of records by their primary key.</summary>
     /// <exception cref="KvInvalidArgumentException">The query or its cursor is invalid.</exception>
     // The priority makes a target-typed `new()` mean a query and not a reader.
     [OverloadResolutionPriority(1)]
     public Task<KvPage<T>> ListAsync(KvCollectionQuery? query = null, CancellationToken cancellationToken = default) =>
-        _keys.RunAsync(transaction => ListAsync(transaction, query, cancellationToken), cancellationToken);
+        _reader.ListAsync(null, query ?? new(), cancellationToken);
 
     /// <inheritdoc cref="ListAsync(KvCollectionQuery?, CancellationToken)"/>
-    public async Task<KvPage<T>> ListAsync(IKvReader reader, KvCollectionQuery? query = null,
-        CancellationToken cancellationToken = default)
-    {
-        var page = await (query ?? new()).ScanAsync(reader, _schema.Records, cancellationToken).ConfigureAwait(false);
-        return new([.. page.Items.Select(_schema.Deserialize)], page.NextCursor);
-    }
+    public Task<KvPage<T>> ListAsync(IKvReader reader, KvCollectionQuery? query = null,
+        CancellationToken cancellationToken = default) =>
+        _reader.ListAsync(NotNull(reader), query ?? new(), cancellationToken);
 
     /// <summary>
-    /// Builds the declared indexes that are not complete, while the collection stays in use. From the start of an
-    /// index's build, writers that do not declare the index are refused. Progress is stored every 100 records, so any
-    /// process can resume an interrupted build, and concurrent calls are safe.
+    /// Creates the declared indexes that do not exist, and waits until all are built, while the collection stays in
+    /// use. Call it when the application starts. Repeated and concurrent calls are safe. If an index has the name of a
+    /// stored client-side index, the client-side one is dropped as soon as the new one is ready.
     /// </summary>
     /// <exception cref="KvUniqueViolationException">Two stored records have the same value in a unique index. Change
     /// or delete one of them and call this method again, or drop the index.</exception>
-    /// <exception cref="KvInvalidArgumentException">The index cannot hold a stored record, for example because a field
-    /// is null or too long. Change or delete the record and call this method again.</exception>
-    /// <exception cref="KvPreconditionFailedException">The index was dropped during its build.</exception>
+    /// <exception cref="KvPreconditionFailedException">The name has another definition, the index was dropped during
+    /// its build, or it cannot hold a stored record.</exception>
+    /// <exception cref="KvInvalidArgumentException">A definition is invalid, or a client-side index cannot hold a
+    /// stored record.</exception>
     public async Task BuildIndexesAsync(CancellationToken cancellationToken = default)
     {
-        foreach (var index in _schema.Indexes)
+        foreach (var index in _schema.ClientIndexes)
             await _builder.BuildAsync(index, cancellationToken).ConfigureAwait(false);
+        if (_schema.ServerIndexes.Count == 0) return;
+        foreach (var index in _schema.ServerIndexes)
+            await ReportDuplicateAsync(_server.CreateAsync(index, cancellationToken)).ConfigureAwait(false);
+        var clientSide = await _schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var index in _schema.ServerIndexes.Where(index => clientSide.ContainsKey(index.Name)))
+            await _builder.DropAsync(index.Name, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Removes a stored index, if it exists, so that writers no longer need to declare it. The index does not have to
-    /// be declared. Its entries are deleted in steps, so repeat the call after an interruption.
+    /// Removes a stored index if it exists, and keeps the records. The index does not have to be declared. Repeat the
+    /// call after an interruption.
     /// </summary>
     public Task DropIndexAsync(string name, CancellationToken cancellationToken = default) =>
-        _builder.DropAsync(Names.Validate(name, "an index"), cancellationToken);
+        DropAsync(Names.Validate(name, "an index"), cancellationToken);
+
+    private async Task DropAsync(string name, CancellationToken cancellationToken)
+    {
+        // While a client-side index is being replaced, both have the name, and the declaration shows which is meant.
+        var isClientSide = _schema.ClientIndexes.Any(index => index.Name == name)
+            || (_schema.ServerIndexes.All(index => index.Name != name)
+                && (await _schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false)).ContainsKey(name));
+        await (isClientSide ? _builder.DropAsync(name, cancellationToken) : _server.DropAsync(name, cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    private async Task StoreAsync(IKvTransactionContext? transaction, T record, ExistingRecord existing,
+        CancellationToken cancellationToken)
+    {
+        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await ReportDuplicateAsync(_writer.StoreAsync(transaction, record, existing, cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    private async Task<bool> RemoveAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,
+        CancellationToken cancellationToken)
+    {
+        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        return await _writer.DeleteAsync(transaction, primaryKey, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<KvPage<T>> ReadPageAsync(IKvReader? reader, KvIndex<T> index, KvCollectionQuery query,
+        CancellationToken cancellationToken)
+    {
+        index = _schema.Declared(index);
+        return await (index.ServerFields is null
+            ? _reader.QueryAsync(reader, index, query, cancellationToken)
+            : _server.QueryAsync(reader, index, query, cancellationToken)).ConfigureAwait(false);
+    }
+
+    private static async Task<T?> FirstAsync(Task<KvPage<T>> query) =>
+        (await query.ConfigureAwait(false)).Items is [var record] ? record : null;
+
+    private static async Task ReportDuplicateAsync(Task call)
+    {
+        try
+        {
+            await call.ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException e) when (e.Reason == KvErrorReason.UniqueViolation)
+        {
+            throw ServerIndexes<T>.ViolationOf(e);
+        }
+    }
+
+    /// <summary>Refuses a null argument, which the private methods would take for "no transaction".</summary>
+    private static TReader NotNull<TReader>(TReader reader,
+        [CallerArgumentExpression(nameof(reader))] string name = "") where TReader : IKvReader =>
+        reader ?? throw new ArgumentNullException(name);
 }

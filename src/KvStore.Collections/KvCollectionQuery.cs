@@ -1,10 +1,12 @@
 using KvStore.Client;
+using KvStore.Client.Indexes;
+using KvStore.Collections.Internal;
 
 namespace KvStore.Collections;
 
 /// <summary>
 /// Selects a page of records by the leading fields of an index or of the primary key, and by a range of the next
-/// field. Each value must have the same <see cref="KvKeyPartKind"/> as its field.
+/// field. Each value must have the type of its field.
 /// </summary>
 public sealed class KvCollectionQuery
 {
@@ -23,6 +25,12 @@ public sealed class KvCollectionQuery
     /// <summary>The exclusive upper bound of the next field.</summary>
     public KvKeyPart? Before { get; init; }
 
+    /// <summary>
+    /// The text with which the next field starts. It cannot be combined with a bound, and requires an index from
+    /// <see cref="KvIndex"/>.
+    /// </summary>
+    public string? StartsWith { get; init; }
+
     /// <summary>The order by the fields and then by the primary key. The default is ascending.</summary>
     public KvScanOrder Order { get; init; }
 
@@ -35,10 +43,30 @@ public sealed class KvCollectionQuery
     /// </summary>
     public string? Cursor { get; init; }
 
+    internal KvIndexQuery ToIndexQuery(IndexedField[] fields)
+    {
+        return new()
+        {
+            Equal = [.. Equal.Select(ToStored)], From = Bound(From), After = Bound(After), Through = Bound(Through),
+            Before = Bound(Before), StartsWith = StartsWith, Order = Order, Size = Size, Cursor = Cursor,
+        };
+
+        KvKeyPart? Bound(KvKeyPart? bound) => bound is { } value ? ToStored(value, Equal.Count) : (KvKeyPart?)null;
+
+        // The cluster refuses a query with too many values.
+        KvKeyPart ToStored(KvKeyPart value, int field) => field < fields.Length ? fields[field].ToStored(value) : value;
+    }
+
+    /// <summary>Returns the tuple key under a name with which all selected keys start.</summary>
+    internal KvKey PrefixIn(KvKey name) => name.Append([.. Equal]);
+
     /// <summary>Reads the selected page of the tuple keys under a name.</summary>
     internal async Task<KvPage<KvEntry>> ScanAsync(IKvReader reader, KvKey name, CancellationToken cancellationToken)
     {
-        var prefix = name.Append([.. Equal]);
+        var prefix = PrefixIn(name);
+        if (StartsWith is not null)
+            throw new KvInvalidArgumentException(
+                "StartsWith needs an index that is declared with KvIndex.On or KvIndex.Unique.");
         if ((From is not null && After is not null) || (Through is not null && Before is not null))
             throw new KvInvalidArgumentException(
                 "A query can have only one lower bound (From or After) and one upper bound (Through or Before).");

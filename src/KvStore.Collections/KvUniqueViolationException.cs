@@ -4,7 +4,9 @@ namespace KvStore.Collections;
 
 /// <summary>
 /// Two records would have the same value in a unique index or in the primary key. The call has written nothing, so the
-/// body of a transaction may catch this exception and continue.
+/// body of a transaction may catch this exception and continue. The cluster checks its indexes only when a transaction
+/// commits, and <c>RunAsync</c> then throws <see cref="KvPreconditionFailedException"/> with the reason
+/// <see cref="KvErrorReason.UniqueViolation"/> instead.
 /// </summary>
 /// <param name="message">The message.</param>
 /// <param name="index">The name of the index, or null for the primary key.</param>
@@ -15,6 +17,9 @@ public sealed class KvUniqueViolationException(string message, string? index, IR
     /// <summary>The name of the index, or null for the primary key.</summary>
     public string? Index { get; } = index;
 
-    /// <summary>The values of the fields that the two records share.</summary>
+    /// <summary>
+    /// The values of the fields that the two records share. The cluster reports them as JSON values, so times and
+    /// GUIDs are strings. After a failed build, only the message has them.
+    /// </summary>
     public IReadOnlyList<KvKeyPart> Values { get; } = values;
 }

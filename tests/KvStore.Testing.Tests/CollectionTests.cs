@@ -4,7 +4,9 @@ using static KvStore.Testing.Tests.Member;
 
 namespace KvStore.Testing.Tests;
 
-public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
+/// <summary>Collections with the client-side indexes of release 0.5.0.</summary>
+[Collection(nameof(OneNode))]
+public sealed class CollectionTests(OneNode node)
 {
     private readonly KvClient _client = node.Cluster.Client.WithPrefix($"{Guid.NewGuid()}/");
 
@@ -140,6 +142,57 @@ public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
 
         Assert.Matches(message, refusal.Message);
         Assert.Equal("Rome", (await newer.QueryAsync(ByCity)).Items.Single().City);
+    }
+
+    [Fact]
+    public async Task ACollectionKeepsItsPrefixInTheTransactionAndTheSnapshotOfAnotherView()
+    {
+        var members = Collection(_client.WithPrefix("tenant/"), ByEmail);
+        await _client.RunAsync(tx => members.PutAsync(tx, new(1, "ann")));
+
+        Assert.Equal(await _client.CountAsync(KvRange.All), await _client.CountAsync("tenant/"));
+        Assert.NotNull(await _client.RunAsync(async tx => await members.GetAsync(tx, [1])));
+        Assert.NotNull(await members.FindAsync(await _client.SnapshotAsync(), ByEmail, ["ann"]));
+        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => _client.Keyspace("etcd").RunAsync(tx => members.DeleteAsync(tx, [1])));
+        Assert.Contains("only keyspace 'etcd'", refusal.Message);
+    }
+
+    [Theory]
+    [InlineData("""{"id":1,"email":"ann","town":"Oslo","city":null}""")]
+    [InlineData("not JSON")]
+    public async Task ARecordThatNoLongerYieldsItsEntriesCanBeReplacedOrDeleted(string stored)
+    {
+        var members = Collection(_client, ByEmail, ByCity);
+        foreach (var (id, email) in new[] { (1, "ann"), (2, "bob") })
+        {
+            await members.PutAsync(new(id, email));
+            await _client.PutAsync(KvKey.Of("members", id), stored.Replace("ann", email));
+        }
+
+        await members.PutAsync(new(1, "ann", "Rome"));
+        Assert.True(await members.DeleteAsync([2]));
+
+        Assert.Equal("Rome", (await members.QueryAsync(ByCity)).Items.Single().City);
+        Assert.Equal(1, (await members.QueryAsync(ByEmail)).Items.Single().Id);
+    }
+
+    [Fact]
+    public async Task AQueryDoesNotConflictWithAWriteOfItsRecords()
+    {
+        var writer = Collection(node.Cluster.CreateClient().WithPrefix(_client.Prefix), ByCity);
+        await writer.PutAsync(new(1, "first"));
+        var writes = new Queue<Member>([new(1, "second")]);
+        // A query computes the fields of each record after reading it, so this write comes before a commit would.
+        var overtaken = new KvIndex<Member>("city", member =>
+        {
+            if (writes.TryDequeue(out var next)) Task.Run(() => writer.PutAsync(next)).GetAwaiter().GetResult();
+            return [member.City, member.Age];
+        });
+
+        var page = await Collection(_client, overtaken).QueryAsync(overtaken);
+
+        Assert.Equal(("first", "second"), (page.Items.Single().Email, (await writer.GetAsync([1]))!.Email));
     }
 
     [Fact]

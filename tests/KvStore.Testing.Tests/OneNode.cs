@@ -1,6 +1,6 @@
 namespace KvStore.Testing.Tests;
 
-/// <summary>A cluster of one real node that the tests of a class share.</summary>
+/// <summary>A cluster of one real node that tests share.</summary>
 public sealed class OneNode : IAsyncLifetime
 {
     public KvTestCluster Cluster { get; private set; } = null!;

@@ -4,12 +4,15 @@ using KvStore.Client;
 namespace KvStore.Collections.Internal;
 
 /// <summary>
-/// The stored list of a collection's indexes (docs/internals/formats/collections.md). Every write and every index query
-/// reads it in its transaction, so none of them can commit on the basis of an outdated list.
+/// The stored list of a collection's client-side indexes (docs/internals/formats/collections.md). Every write reads it
+/// in its transaction, so none can commit on the basis of an outdated list.
 /// </summary>
 internal sealed record Catalog(int Format, Dictionary<string, StoredIndex> Indexes)
 {
     public const int CurrentFormat = 1;
+
+    /// <summary>The catalog of a collection whose indexes are all maintained by the cluster.</summary>
+    public static Catalog Unused { get; } = new(CurrentFormat, []) { IsStored = true };
 
     /// <summary>False for the catalog of a collection that has not been written yet.</summary>
     internal bool IsStored { get; private init; }

@@ -4,8 +4,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Collections.Internal;
 
 /// <summary>
-/// Builds and drops indexes in steps. Each step is a transaction that first reads the index's state, so steps of
-/// several processes can interleave in any order, and a process can stop after any step.
+/// Builds and drops client-side indexes in steps. Each step is a transaction that first reads the index's state, so
+/// steps of several processes can interleave in any order, and a process can stop after any step.
 /// </summary>
 /// <remarks>
 /// A build first lists the index in the catalog. All later writes maintain the index, so the build only has to visit

@@ -5,10 +5,10 @@ using KvStore.Client.Transactions;
 namespace KvStore.Collections.Internal;
 
 /// <summary>
-/// Writes a record together with its index entries. If a write throws, it leaves the transaction's records and indexes
-/// as they were, because the transaction's body may catch the exception and still commit.
+/// Writes a record together with its entries in client-side indexes. If a write throws, it leaves the transaction's
+/// records and indexes as they were, because the transaction's body may catch the exception and still commit.
 /// </summary>
-internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
+internal sealed class RecordWriter<T>(IKvOperations keys, Schema<T> schema) where T : class
 {
     /// <summary>
     /// Runs the writes of one transaction one at a time. Otherwise two concurrent writes of its body could both find a
@@ -16,11 +16,21 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
     /// </summary>
     private static readonly ConditionalWeakTable<IKvTransactionContext, SemaphoreSlim> Gates = [];
 
-    public async Task StoreAsync(IKvTransactionContext transaction, T record, ExistingRecord existing,
+    /// <param name="transaction">The transaction, or null for a write of its own.</param>
+    public async Task StoreAsync(IKvTransactionContext? transaction, T record, ExistingRecord existing,
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(record);
         var (key, value) = (schema.KeyOf(schema.PrimaryKeyOf(record)), schema.Serialize(record));
+        if (!schema.UsesCatalog && transaction is null)
+        {
+            if (existing == ExistingRecord.Replace)
+                await keys.PutAsync(key, value, null, cancellationToken).ConfigureAwait(false);
+            else if (!(await keys.CompareAndSwapAsync(key, KvExpectation.Absent, value, null, cancellationToken)
+                .ConfigureAwait(false)).Swapped)
+                throw schema.DuplicateKey(schema.PrimaryKeyOf(record));
+            return;
+        }
         // Compute the index entries from the record as it will be read back, not from the caller's object. A later
         // write uses the stored value to find the entries to remove, so both computations must agree even if
         // serialization loses or changes a field.
@@ -28,41 +38,52 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
         await WriteAsync(transaction, key, record, value, existing, cancellationToken).ConfigureAwait(false);
     }
 
-    public Task<bool> DeleteAsync(IKvTransactionContext transaction, KvKeyPart[] primaryKey,
-        CancellationToken cancellationToken) =>
-        WriteAsync(transaction, schema.KeyOf(primaryKey), null, null, ExistingRecord.Replace, cancellationToken);
+    /// <param name="transaction">The transaction, or null for a write of its own.</param>
+    public async Task<bool> DeleteAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,
+        CancellationToken cancellationToken)
+    {
+        var key = schema.KeyOf(primaryKey);
+        return !schema.UsesCatalog && transaction is null
+            ? (await keys.DeleteAsync(key, null, cancellationToken).ConfigureAwait(false)).Existed
+            : await WriteAsync(transaction, key, null, null, ExistingRecord.Replace, cancellationToken)
+                .ConfigureAwait(false);
+    }
 
     /// <summary>Stores a record, or deletes it if it is null. Returns whether the key had a record before.</summary>
-    private async Task<bool> WriteAsync(IKvTransactionContext transaction, KvBytes key, T? record, KvBytes? value,
+    private async Task<bool> WriteAsync(IKvTransactionContext? given, KvBytes key, T? record, KvBytes? value,
         ExistingRecord existing, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
+        if (given is null)
+            return await keys.RunAsync(own => WriteAsync(own, key, record, value, existing, cancellationToken),
+                cancellationToken).ConfigureAwait(false);
+        var transaction = await keys.JoinAsync(given, cancellationToken).ConfigureAwait(false);
         // Prefetch the record, the catalog and the unique index entries in one batch. The transaction caches its reads,
         // so reading them again below needs no round trips.
-        var uniqueEntries = schema.Indexes.Where(index => index.IsUnique)
+        var uniqueEntries = schema.ClientIndexes.Where(index => index.IsUnique)
             .Select(index => schema.EntryOf(index, key, record)).OfType<KvBytes>();
-        KvBytes[] needed = [key, schema.CatalogKey, .. uniqueEntries];
+        KvBytes[] needed = schema.UsesCatalog ? [key, schema.CatalogKey, .. uniqueEntries] : [key];
         await transaction.GetAsync(needed, cancellationToken).ConfigureAwait(false);
 
-        var gate = Gates.GetValue(transaction, _ => new SemaphoreSlim(1));
+        var gate = Gates.GetValue(given, _ => new SemaphoreSlim(1));
         await gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            var catalog = await schema.ReadCatalogAsync(transaction, cancellationToken).ConfigureAwait(false);
+            var catalog = schema.UsesCatalog
+                ? await schema.ReadCatalogAsync(transaction, cancellationToken).ConfigureAwait(false) : Catalog.Unused;
             var indexes = schema.MaintainedIndexes(catalog);
             var stored = await transaction.GetAsync(key, cancellationToken).ConfigureAwait(false);
             if (stored is not null && record is not null && existing == ExistingRecord.Refuse)
                 throw schema.DuplicateKey(schema.PrimaryKeyOf(record));
-            var old = stored is { } entry && indexes.Count > 0 ? schema.Deserialize(entry) : null;
+            var old = stored is { } entry ? new Lazy<T>(() => schema.Deserialize(entry)) : null;
             List<KvBytes> oldEntries = [], newEntries = [];
             foreach (var index in indexes)
             {
                 var added = schema.EntryOf(index, key, record);
                 var isBuilding = schema.StateOf(index, catalog) == IndexState.Building;
-                var removed = await OldEntryAsync(index, isBuilding, old, added).ConfigureAwait(false);
-                if (removed == added) continue;
-                if (removed is { } before) oldEntries.Add(before);
-                if (added is not { } after) continue;
+                var removed =
+                    old is null ? [] : await OldEntriesAsync(index, isBuilding, old, added).ConfigureAwait(false);
+                oldEntries.AddRange(removed.Where(before => before != added));
+                if (added is not { } after || removed.Contains(after)) continue;
                 if (index.IsUnique && await OwnerAsync(after).ConfigureAwait(false) is { } owner && owner != key)
                     throw schema.DuplicateEntry(index, key, record!, owner);
                 newEntries.Add(after);
@@ -80,23 +101,36 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
         async Task<KvBytes?> OwnerAsync(KvBytes entry) =>
             (await transaction.GetAsync(entry, cancellationToken).ConfigureAwait(false))?.Value;
 
-        // Returns the index entry of the old record, or null if that record has no entry to delete. While the index is
-        // being built, the entry may belong to another record with the same unique value, or the old record may be
-        // invalid for the index. Both cases return null, so that the application can still change or delete the record.
-        async Task<KvBytes?> OldEntryAsync(KvIndex<T> index, bool isBuilding, T? old, KvBytes? added)
+        // Returns the entries of the old record. While the index is being built, the record's entry may belong to
+        // another record with the same unique value.
+        async Task<List<KvBytes>> OldEntriesAsync(KvIndex<T> index, bool isBuilding, Lazy<T> old, KvBytes? added)
         {
             try
             {
-                if (schema.EntryOf(index, key, old) is not { } entry) return null;
-                if (entry == added || !(isBuilding || index.IsUnique)) return entry;
-                if (await OwnerAsync(entry).ConfigureAwait(false) == key) return entry;
-                return null;
+                if (schema.EntryOf(index, key, old.Value) is not { } entry) return [];
+                if (entry == added || !(isBuilding || index.IsUnique)) return [entry];
+                return await OwnerAsync(entry).ConfigureAwait(false) == key ? [entry] : [];
             }
-            catch (KvInvalidArgumentException) when (isBuilding)
+            catch (KvException e) when (e is KvInvalidArgumentException or KvSerializationException)
             {
-                return null;
+                return await SearchEntriesAsync(transaction, index, key, cancellationToken).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>
+    /// Finds the entries of a record that no longer yields them, for example after a property was renamed. The index is
+    /// scanned outside the transaction, which would otherwise conflict with every write. That is safe, because the
+    /// transaction has read the record, and the entries of a record change only together with it.
+    /// </summary>
+    private async Task<List<KvBytes>> SearchEntriesAsync(IKvTransactionContext transaction, KvIndex<T> index,
+        KvBytes key, CancellationToken cancellationToken)
+    {
+        var found = await keys.ScanAsync(schema.EntriesOf(index.Name).Range, null, cancellationToken)
+            .Where(entry => entry.Value == key).Select(entry => entry.Key).ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
+        var current = await transaction.GetAsync(found, cancellationToken).ConfigureAwait(false);
+        return [.. current.OfType<KvEntry>().Where(entry => entry.Value == key).Select(entry => entry.Key)];
     }
 
     /// <summary>

@@ -8,10 +8,21 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 {
     private const int KeyBytesMax = 4096;
 
-    public IReadOnlyList<KvIndex<T>> Indexes { get; } =
+    private readonly KvIndex<T>[] _declared =
         indexes.CountBy(index => index.Name).FirstOrDefault(names => names.Value > 1).Key is { } repeated
             ? throw new KvInvalidArgumentException($"The collection '{name}' declares the index '{repeated}' twice.")
             : [.. indexes];
+
+    /// <summary>The indexes that this library maintains, as in release 0.5.0.</summary>
+    public IReadOnlyList<KvIndex<T>> ClientIndexes { get; } = [.. indexes.Where(index => index.ServerFields is null)];
+
+    public IReadOnlyList<KvIndex<T>> ServerIndexes { get; } = [.. indexes.Where(index => index.ClientFields is null)];
+
+    /// <summary>
+    /// Whether every write reads the catalog. That includes a collection without any index, because another process
+    /// may add a client-side index to it.
+    /// </summary>
+    public bool UsesCatalog => ClientIndexes.Count > 0 || ServerIndexes.Count == 0;
 
     public KvKey Records { get; } = KvKey.Of(name);
 
@@ -24,8 +35,9 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     public KvIndex<T> Declared(KvIndex<T> index)
     {
         ArgumentNullException.ThrowIfNull(index);
-        return Indexes.FirstOrDefault(declared => declared.Name == index.Name) ?? throw new KvInvalidArgumentException(
-            $"{Describe(index.Name)} is not declared. Pass it to the constructor of the collection.");
+        return _declared.FirstOrDefault(declared => declared.Name == index.Name)
+            ?? throw new KvInvalidArgumentException(
+                $"{Describe(index.Name)} is not declared. Pass it to the constructor of the collection.");
     }
 
     public KvBytes Serialize(T record) => keys.Serialize(record);
@@ -73,8 +85,23 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
         var first = new KvScanOptions { Limit = 1, Content = KvScanContent.KeysOnly };
         var hasRecords = await reader.ScanAsync(Records.Range, first, cancellationToken).AnyAsync(cancellationToken)
             .ConfigureAwait(false);
-        return new Catalog(Catalog.CurrentFormat, (hasRecords ? [] : Indexes)
+        return new Catalog(Catalog.CurrentFormat, (hasRecords ? [] : ClientIndexes)
             .ToDictionary(index => index.Name, index => new StoredIndex(index.IsUnique, IndexState.Ready)));
+    }
+
+    /// <summary>Returns the client-side indexes that the catalog lists, without a transaction.</summary>
+    public async Task<Dictionary<string, StoredIndex>> ReadClientIndexesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await keys.GetAsync(CatalogKey, null, cancellationToken).ConfigureAwait(false) is { } entry
+                ? Catalog.Parse(CatalogKey, entry.ValueText).Indexes : [];
+        }
+        catch (KvPermissionDeniedException) when (!UsesCatalog)
+        {
+            // The cluster's indexes need no permission for the catalog. A user without it has no client-side indexes.
+            return [];
+        }
     }
 
     /// <summary>Returns the state of a declared index, or null if the catalog does not list it.</summary>
@@ -93,12 +120,12 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     {
         foreach (var (index, stored) in catalog.Indexes)
         {
-            if (stored.State != IndexState.Dropping && Indexes.All(declared => declared.Name != index))
+            if (stored.State != IndexState.Dropping && ClientIndexes.All(declared => declared.Name != index))
                 throw new KvPreconditionFailedException(
                     $"{Describe(index)} is not declared by this writer, so the write would leave it incomplete. "
                     + "Upgrade this application, or remove the index with DropIndexAsync.");
         }
-        return [.. Indexes.Where(index => StateOf(index, catalog) is IndexState.Building or IndexState.Ready)];
+        return [.. ClientIndexes.Where(index => StateOf(index, catalog) is IndexState.Building or IndexState.Ready)];
     }
 
     public KvUniqueViolationException DuplicateKey(KvKeyPart[] values) =>
@@ -106,7 +133,7 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 
     public KvUniqueViolationException DuplicateEntry(KvIndex<T> index, KvBytes key, T record, KvBytes owner)
     {
-        var values = index.Fields(record);
+        var values = index.ClientFields!(record);
         return new($"{Describe(index.Name)} is unique, but the record '{key}' has the same value {Show(values)} as "
             + $"the record '{owner}'.", index.Name, values);
     }
@@ -117,7 +144,7 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     {
         try
         {
-            return index.Fields(record);
+            return index.ClientFields!(record);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

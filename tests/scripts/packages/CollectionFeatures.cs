@@ -10,7 +10,7 @@ internal static partial class CollectionFeatures
     {
         var client = root.WithPrefix($"{Guid.NewGuid()}/").WithSerializer(new KvJsonSerializer(UserJson.Default));
         await new KvCollection<User>(client, "users", user => [user.Id]).PutAsync(new User(1, "ann"));
-        var byName = new KvIndex<User>("name", user => [user.Name]) { IsUnique = true };
+        var byName = KvIndex.Unique<User>("name", user => user.Name.ToLowerInvariant());
         var users = new KvCollection<User>(client, "users", user => [user.Id], byName);
         await users.BuildIndexesAsync();
         await users.PutAsync(new User(2, "bob"));

@@ -1,0 +1,121 @@
+using System.Text.Json;
+using KvStore.Client;
+using KvStore.Client.Indexes;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Collections.Internal;
+
+/// <summary>The indexes of a collection that the cluster maintains.</summary>
+internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) where T : class
+{
+    private readonly Dictionary<string, IndexedField[]> _fields =
+        schema.ServerIndexes.ToDictionary(index => index.Name, index => index.ServerFields!.For(keys.Serializer));
+
+    private volatile bool _isChecked;
+
+    /// <summary>
+    /// Checks, on the first use of the collection, that the cluster has the indexes as they are declared, and that no
+    /// client-side index would be left behind. Otherwise a forgotten or changed index would silently admit duplicates.
+    /// </summary>
+    public async ValueTask CheckAsync(CancellationToken cancellationToken)
+    {
+        if (_isChecked) return;
+        foreach (var index in schema.ServerIndexes)
+            if (await FindProblemAsync(index, cancellationToken).ConfigureAwait(false) is { } problem)
+                throw new KvPreconditionFailedException($"{schema.Describe(index.Name)} {problem}");
+        if (!schema.UsesCatalog
+            && (await schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false))
+                .FirstOrDefault(stored => stored.Value.State != IndexState.Dropping).Key is { } name)
+            throw new KvPreconditionFailedException(
+                $"{schema.Describe(name)} is a client-side index, which this declaration would not maintain. Call "
+                + "BuildIndexesAsync to replace it with a declared index of the same name, or DropIndexAsync.");
+        _isChecked = true;
+    }
+
+    public Task CreateAsync(KvIndex<T> index, CancellationToken cancellationToken) =>
+        keys.Indexes.CreateAsync(DefinitionOf(index), progress: null, cancellationToken);
+
+    /// <summary>Lists the indexes first, which unlike a drop is not an error on a cluster without indexes.</summary>
+    public async Task DropAsync(string name, CancellationToken cancellationToken)
+    {
+        var stored = await keys.Indexes.ListAsync(schema.Records, cancellationToken).ConfigureAwait(false);
+        if (stored.Any(index => index.Definition.Name == name && index.Definition.Prefix == schema.Records.Bytes))
+            await keys.Indexes.DropAsync(schema.Records, name, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <param name="reader">The transaction, or null for a query of its own.</param>
+    public async Task<KvPage<T>> QueryAsync(IKvReader? reader, KvIndex<T> index, KvCollectionQuery query,
+        CancellationToken cancellationToken)
+    {
+        await CheckAsync(cancellationToken).ConfigureAwait(false);
+        var request = query.ToIndexQuery(_fields[index.Name]);
+        var page = await (reader switch
+        {
+            null => keys.Indexes.QueryAsync(schema.Records, index.Name, request, cancellationToken),
+            IKvTransactionContext transaction =>
+                keys.Indexes.QueryAsync(transaction, schema.Records, index.Name, request, cancellationToken),
+            _ => throw new KvInvalidArgumentException(
+                $"{schema.Describe(index.Name)} cannot be read in a snapshot. Query it directly or in a transaction."),
+        }).ConfigureAwait(false);
+        return new([.. page.Items.Select(schema.Deserialize)], page.NextCursor);
+    }
+
+    /// <param name="transaction">The transaction, or null for a count of its own.</param>
+    public async Task<long> CountAsync(IKvTransactionContext? transaction, KvIndex<T> index, KvCollectionQuery query,
+        CancellationToken cancellationToken)
+    {
+        if (!_fields.TryGetValue(index.Name, out var fields))
+            throw new KvInvalidArgumentException(
+                $"{schema.Describe(index.Name)} is client-side, so it cannot count. Declare it with KvIndex.On.");
+        await CheckAsync(cancellationToken).ConfigureAwait(false);
+        var request = query.ToIndexQuery(fields);
+        return await (transaction is null
+            ? keys.Indexes.CountAsync(schema.Records, index.Name, request, cancellationToken)
+            : keys.Indexes.CountAsync(transaction, schema.Records, index.Name, request, cancellationToken))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Converts the cluster's report of a duplicate into the exception of collections.</summary>
+    public static KvUniqueViolationException ViolationOf(KvPreconditionFailedException refusal)
+    {
+        using var values = JsonDocument.Parse(refusal.IndexValues ?? "[]");
+        return new(refusal.Message, refusal.Index, [.. values.RootElement.EnumerateArray().Select(PartOf)]);
+    }
+
+    private static KvKeyPart PartOf(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.String => (KvKeyPart)value.GetString()!,
+        JsonValueKind.Number when value.TryGetInt64(out var integer) => (KvKeyPart)integer,
+        JsonValueKind.Number => (KvKeyPart)value.GetDouble(),
+        _ => (KvKeyPart)value.GetBoolean(),
+    };
+
+    private async Task<string?> FindProblemAsync(KvIndex<T> index, CancellationToken cancellationToken)
+    {
+        const string Missing = "has not been created. Call BuildIndexesAsync.";
+        try
+        {
+            var stored =
+                await keys.Indexes.DescribeAsync(schema.Records, index.Name, cancellationToken).ConfigureAwait(false);
+            return stored.State == KvIndexState.Dropping ? Missing
+                : stored.Definition.Equals(DefinitionOf(index)) ? null
+                : "has another definition in the cluster. Declare the changed index under a new name, and drop the "
+                    + "old one.";
+        }
+        catch (KvNotFoundException e) when (e.Reason == KvErrorReason.IndexNotFound)
+        {
+            return Missing;
+        }
+        catch (KvPermissionDeniedException)
+        {
+            // A user who may write only some records cannot see the indexes, which the cluster maintains regardless.
+            return null;
+        }
+    }
+
+    private KvIndexDefinition DefinitionOf(KvIndex<T> index) =>
+        new(schema.Records, index.Name, [.. _fields[index.Name].Select(field => field.Definition)])
+        {
+            IsUnique = index.IsUnique,
+        };
+}
