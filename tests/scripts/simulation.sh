@@ -48,6 +48,8 @@ simulate 3 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
 simulate 1 --upgrade --seconds 15 --workload updates
 simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
+simulate 1 --seconds 15 --workload indexes
+simulate 2 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
 printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
 # KvStore.Simulation.Tests runs the first seeds of the metamorphic test.
 [ $factor = 1 ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
@@ -57,6 +59,7 @@ require 1 '^[0-9.]+ simulated hours' 'simulated hours'
 require 5000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
+require 50 '^[0-9]+ index queries compared' 'index queries'
 require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'
 require 5 '^[0-9]+ rewrites completed$' 'key changes completed'
 exit $failed

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Raft;
 using KvStore.Simulation.Faults;
+using KvStore.Simulation.Indexes;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.World;
 using KvStore.StateMachine;
@@ -18,7 +19,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
 {
     public const string Committed = "hand-offs committed";
 
-    private const int RangesMax = 10;
+    private const int RangesMax = 10, IndexRangesMax = 3;
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(20), PauseMax = TimeSpan.FromSeconds(0.6);
     private static readonly TimeSpan LeadMax = TimeSpan.FromMilliseconds(40), AnswerTime = TimeSpan.FromSeconds(2);
 
@@ -94,11 +95,13 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
 
     private ChangeClusterMap Pick(ClusterMap map)
     {
-        var ranges = map.Ranges.Where(range => range.Keyspace == KeyspaceId.Default).ToList();
+        var index = map.Indexes.Count > 0 && _random.Chance(50) ? _random.Pick(map.Indexes) : null;
+        var keyspace = index?.Id ?? KeyspaceId.Default;
+        var ranges = map.Ranges.Where(range => range.Keyspace == keyspace).ToList();
         var neighbours = ranges.SelectMany(_ => ranges, (lower, upper) => (Lower: lower, Upper: upper))
             .Where(pair => HandOffRules.Precedes(pair.Lower, pair.Upper) && pair.Lower.Group == pair.Upper.Group)
             .ToList();
-        if (neighbours.Count > 0 && _random.Chance(4 * ranges.Count))
+        if (neighbours.Count > 0 && _random.Chance(index is null ? 4 * ranges.Count : 50))
         {
             var (lower, upper) = _random.Pick(neighbours);
             return new ChangeClusterMap
@@ -110,15 +113,17 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
                 },
             };
         }
-        var cut = ByteString.CopyFromUtf8(_random.Pick(_cuts));
-        var range = map.Resolve(KeyspaceId.Default, cut.ToByteArray())!;
+        var cut = index is null ? ByteString.CopyFromUtf8(_random.Pick(_cuts))
+            : NodeModel.PickCut(index.Definition, _random);
+        var range = map.Resolve(keyspace, cut.ToByteArray())!;
         var targets = map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group).ToList();
         var begin = new BeginHandOff
         {
             Route = RouteOf(range), TargetGroup = _random.Pick(targets).Id.Value, Part = HandOffPart.Whole,
             RequestId = _random.Next(),
         };
-        if (ranges.Count < RangesMax && !cut.Span.SequenceEqual(range.Start.Span) && _random.Chance(60))
+        if (ranges.Count < (index is null ? RangesMax : IndexRangesMax)
+            && !cut.Span.SequenceEqual(range.Start.Span) && _random.Chance(60))
             (begin.Part, begin.SplitKey) = (_random.Chance(50) ? HandOffPart.Upper : HandOffPart.Lower, cut);
         return new ChangeClusterMap { BeginHandOff = begin };
     }

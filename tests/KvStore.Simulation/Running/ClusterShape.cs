@@ -74,6 +74,8 @@ internal sealed record ClusterShape
                 WalSegmentBytes = segment, WalTargetBytes = segments * segment, DiskReserveBytes = 1 << 20,
                 MoveBackAfter = TimeSpan.FromSeconds(2), ReplaceSilentAfter = TimeSpan.FromSeconds(8),
                 CheckpointsEachMap = seed % 4 == 3,
+                // At this rate, a build takes one step for every two records.
+                IndexBuildRecordsPerSecond = 100,
             },
         };
     }

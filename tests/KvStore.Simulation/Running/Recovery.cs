@@ -84,7 +84,7 @@ internal sealed class Recovery(SimulationRun run)
         // A replica on a corrupt node stays in its group forever unless another node can take it.
         if (nodes.Count == run.Cluster.Nodes.Count || run.Shape.HasSpareNodes)
             Wait(() => nodes.All(HasSettled), DescribeMembers);
-        foreach (var range in run.Cluster.Map.Ranges.ToList()) Commit(range);
+        foreach (var range in run.Cluster.Map.Ranges.Where(range => !range.Keyspace.IsIndex).ToList()) Commit(range);
         foreach (var group in run.Cluster.Map.Groups) Converge(group.Id, nodes);
     }
 

@@ -1,4 +1,5 @@
 using KvStore.Simulation.CrossGroup;
+using KvStore.Simulation.Indexes;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.Updates;
 
@@ -56,6 +57,7 @@ internal static class WorkloadList
         ("cross-watch", run => new WatchWorkload(run, "cross-watch"), Runs.AcrossGroups),
         ("cross-hot", run => new HotKeyWorkload(run, "cross-hot"), Runs.AcrossGroups),
         ("updates", run => new UpdateWorkload(run), Runs.AcrossGroupsWhenNamed),
+        (IndexWorkload.WorkloadName, run => new IndexWorkload(run), Runs.AcrossGroupsWhenNamed),
     ];
 
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name), AllAcrossGroups];

@@ -1,0 +1,37 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace KvStore.Linearizability.Indexes;
+
+/// <summary>A top-level member of a JSON document that an index covers.</summary>
+/// <param name="Samples">The JSON values that documents and queries use.</param>
+public sealed record ModelField(string Member, ModelFieldType Type, params string[] Samples)
+{
+    public bool IsLowercase { get; init; }
+
+    public bool IsArray { get; init; }
+
+    /// <summary>Text compares by code point, which is the order of UTF-8 for all samples.</summary>
+    internal static int Compare(IComparable left, IComparable right) =>
+        left is string text ? string.CompareOrdinal(text, (string)right) : left.CompareTo(right);
+
+    internal string Draw(Func<int, int> next) => Samples[next(Samples.Length)];
+
+    internal IComparable Parse(string json) => ValueOf(JsonNode.Parse(json)!);
+
+    /// <summary>Returns the distinct values of the field, or none if it is missing or null.</summary>
+    internal IEnumerable<IComparable> ValuesIn(JsonObject document) => document[Member] switch
+    {
+        null => [],
+        JsonArray elements when IsArray => elements.OfType<JsonNode>().Select(ValueOf).Distinct(),
+        var value => [ValueOf(value)],
+    };
+
+    private IComparable ValueOf(JsonNode value) => Type switch
+    {
+        ModelFieldType.Integer => value.GetValue<long>(),
+        ModelFieldType.Number => value.GetValue<double>(),
+        ModelFieldType.Time => DateTimeOffset.Parse(value.GetValue<string>(), CultureInfo.InvariantCulture),
+        _ => IsLowercase ? value.GetValue<string>().ToLowerInvariant() : value.GetValue<string>(),
+    };
+}

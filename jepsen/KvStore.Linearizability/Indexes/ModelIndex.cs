@@ -1,0 +1,55 @@
+using System.Text.Json.Nodes;
+
+namespace KvStore.Linearizability.Indexes;
+
+/// <summary>
+/// A model of a secondary index on JSON documents. It compares parsed values, and shares no code or encoding with the
+/// store under test. The samples of each field are few, and some are different spellings of one value.
+/// </summary>
+public sealed record ModelIndex(string Name, params ModelField[] Fields)
+{
+    /// <summary>The unique index on lower-cased names, which the workloads never drop.</summary>
+    public static ModelIndex Names { get; } = new("name", new ModelField("name", ModelFieldType.Text,
+        "\"ann\"", "\"ANN\"", "\"\\u0061nn\"", "\"anna\"", "\"ann\\u0000\"", "\"Åsa\"", "\"åsa\"", "\"bo\"", "\"Cy\"",
+        "\"dee\"", "\"zoe\"", "\"\"") { IsLowercase = true }) { IsUnique = true };
+
+    public static IReadOnlyList<ModelIndex> All { get; } =
+    [
+        Names,
+        new("place", new ModelField("city", ModelFieldType.Text, "\"Os\"", "\"Oslo\"", "\"oslo\""),
+            new ModelField("age", ModelFieldType.Integer, "-256", "-1", "0", "7", "255", "256")),
+        new("tags", new ModelField("tags", ModelFieldType.Text, "\"a\"", "\"ab\"", "\"b\"") { IsArray = true }),
+        new("visit", new ModelField("time", ModelFieldType.Time, "\"2026-01-01T12:00:00Z\"",
+                "\"2026-01-01T13:00:00+01:00\"", "\"2026-01-01T12:30:00+02:00\"", "\"2026-01-01T12:00:00.5Z\""),
+            new ModelField("score", ModelFieldType.Number, "-10", "-1.5", "0", "0.25", "2", "2.0", "1e1"))
+        {
+            IsUnique = true,
+        },
+    ];
+
+    public bool IsUnique { get; init; }
+
+    public static ModelIndex Find(string name) =>
+        All.FirstOrDefault(index => index.Name == name) ?? throw new FormatException($"there is no index \"{name}\"");
+
+    /// <summary>Returns the field values of each entry. A value that is not a JSON object has no entries.</summary>
+    public IEnumerable<IComparable[]> EntriesOf(string value) =>
+        value.StartsWith('{') && JsonNode.Parse(value) is JsonObject document
+            ? Fields.Aggregate((IEnumerable<IComparable[]>)[[]], (entries, field) =>
+                entries.SelectMany(entry => field.ValuesIn(document).Select(next => entry.Append(next).ToArray())))
+            : [];
+
+    /// <summary>Describes two records that violate the uniqueness of the index, or returns null.</summary>
+    public string? FindDuplicate(IEnumerable<KeyValuePair<string, string>> records)
+    {
+        if (!IsUnique) return null;
+        var holders = new SortedDictionary<IComparable[], KeyValuePair<string, string>>(EntryOrder);
+        foreach (var record in records)
+        foreach (var entry in EntriesOf(record.Value))
+            if (!holders.TryAdd(entry, record)) return $"{holders[entry]} and {record} have the same {Name}";
+        return null;
+    }
+
+    internal static Comparer<IComparable[]> EntryOrder { get; } = Comparer<IComparable[]>.Create(
+        (left, right) => left.Zip(right, ModelField.Compare).FirstOrDefault(order => order != 0));
+}
