@@ -2,6 +2,7 @@ using KvStore.Client;
 using KvStore.Jepsen.Workloads.AcrossRanges;
 using KvStore.Jepsen.Workloads.EtcdApi;
 using KvStore.Jepsen.Workloads.HttpApi;
+using KvStore.Jepsen.Workloads.Indexes;
 using KvStore.Jepsen.Workloads.Liveness;
 
 namespace KvStore.Jepsen.Workloads;
@@ -27,6 +28,9 @@ internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload>
 /// <summary>The registry of all workloads.</summary>
 internal static class WorkloadList
 {
+    /// <summary>The suffix that adds the workload "indexes" to another one.</summary>
+    private const string WithIndexes = "+indexes";
+
     public static IReadOnlyList<WorkloadKind> All { get; } =
     [
         new("register", "puts, gets and deletes on a few keys", () =>
@@ -55,6 +59,8 @@ internal static class WorkloadList
             () => new UpdatesWorkload(), UpdatesHistory.Judge),
         new("updates-restore", "updates with full and continuous backups, which are restored and audited",
             () => new RestoreWorkload(new UpdatesWorkload(), UpdatesWorkload.ReadStateAsync), UpdatesHistory.Judge),
+        new("indexes", $"writes, races and queries on secondary indexes; NAME{WithIndexes} adds it to another workload",
+            () => new IndexWorkload(), IndexHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",
             () => new StreamWorkload(), ExactlyOnceHistory.Judge),
         new("scheduler", "one-off and cron jobs whose workers fail or pause, and must complete each occurrence once",
@@ -112,8 +118,16 @@ internal static class WorkloadList
 
     /// <exception cref="UsageException">There is no such workload.</exception>
     public static WorkloadKind Find(string name) =>
-        All.Concat(Demonstrations).FirstOrDefault(w => w.Name == name)
+        name.EndsWith(WithIndexes, StringComparison.Ordinal) ? AddIndexes(Find(name[..^WithIndexes.Length]))
+        : All.Concat(Demonstrations).FirstOrDefault(w => w.Name == name)
             ?? throw new UsageException(
                 $"--workload {name}: there is no such workload; expected one of "
                 + $"{string.Join(", ", All.Concat(Demonstrations).Select(w => w.Name))}");
+
+    private static WorkloadKind AddIndexes(WorkloadKind other) => other with
+    {
+        Name = other.Name + WithIndexes, Begin = () => new CombinedWorkload(other.Begin(), new IndexWorkload()),
+        Judge = (file, cancellationToken) =>
+            CombinedWorkload.Judge(file, other, Find("indexes"), IndexWorkload.Has, cancellationToken),
+    };
 }

@@ -1,0 +1,53 @@
+using KvStore.Jepsen.Recording;
+using KvStore.Linearizability;
+
+namespace KvStore.Jepsen.Workloads;
+
+/// <summary>
+/// Adds a second workload to the same cluster and clients, which alternate between the two. The second is prepared
+/// first and finished last, so that backups and restores of the first workload include its keys.
+/// </summary>
+internal sealed class CombinedWorkload(IWorkload first, IWorkload second) : IWorkload
+{
+    public string Keyspace => first.Keyspace;
+
+    public bool NeedsHistory => first.NeedsHistory || second.NeedsHistory;
+
+    /// <summary>Saves each workload's part of a history beside it, and checks the two files.</summary>
+    /// <param name="isOfSecond">Selects the operations of the second workload.</param>
+    public static HistoryCheckResult Judge(string file, WorkloadKind first, WorkloadKind second,
+        Func<Entry, bool> isOfSecond, CancellationToken cancellationToken)
+    {
+        var parts = HistoryFile.Read(file).ToLookup(isOfSecond);
+        var (one, other) = (JudgePart(first, parts[false]), JudgePart(second, parts[true]));
+        var worse = one.Verdict == Verdict.Linearizable || other.Verdict == Verdict.NotLinearizable ? other : one;
+        return worse.Verdict == Verdict.Linearizable ? one with { Text = $"{one.Text}\n{other.Text}" } : worse;
+
+        HistoryCheckResult JudgePart(WorkloadKind workload, IEnumerable<Entry> entries)
+        {
+            var path = Path.ChangeExtension(file, $"{workload.Name}.jsonl");
+            using (var part = new BufferedStream(File.Create(path))) HistoryFile.Write(part, [.. entries]);
+            return workload.Judge(path, cancellationToken);
+        }
+    }
+
+    /// <summary>The cuts of one workload lie outside the keys of the other.</summary>
+    public string? PickCut(Random random) => (random.Next(2) == 0 ? first : second).PickCut(random);
+
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
+    {
+        await second.PrepareAsync(site, cancellationToken);
+        await first.PrepareAsync(site, cancellationToken);
+    }
+
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
+    {
+        await first.StepAsync(actor, stop);
+        await second.StepAsync(actor, stop);
+    }
+
+    public async Task<bool> FinishAsync(RecordingClient actor) =>
+        await first.FinishAsync(actor) && await second.FinishAsync(actor);
+
+    public Task CleanUpAsync() => Task.WhenAll(first.CleanUpAsync(), second.CleanUpAsync());
+}

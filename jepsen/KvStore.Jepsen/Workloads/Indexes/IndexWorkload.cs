@@ -1,0 +1,194 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using KvStore.Client;
+using KvStore.Client.Indexes;
+using KvStore.Client.Transactions;
+using KvStore.Jepsen.Recording;
+using KvStore.Linearizability.Indexes;
+
+namespace KvStore.Jepsen.Workloads.Indexes;
+
+/// <summary>
+/// Tests secondary indexes. Writers change documents in every way and race for unique names, while the ordinary indexes
+/// are dropped and built again. Readers record queries with their records, which <see cref="IndexHistory"/> checks. The
+/// final reads also cover every copy that a restore has made under another prefix.
+/// </summary>
+internal sealed class IndexWorkload : IWorkload
+{
+    private const string People = "i/people/", Claims = "r/claims/";
+    private const string FirstOfPair = People + "a", SecondOfPair = People + "z";
+    private const int Records = 10, IndexClusterVersion = 6;
+
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(40);
+    private static readonly ModelIndex[] Ordinary = [.. ModelIndex.All.Where(index => !index.IsUnique)];
+
+    private long _stamps, _claims;
+    private WorkloadContext _site = null!;
+
+    /// <summary>Whether the unique indexes and the pair exist. In an upgrade, that happens during the run.</summary>
+    private volatile bool _isSetUp;
+
+    /// <summary>Whether the operation belongs to this workload.</summary>
+    public static bool Has(Entry entry) =>
+        entry.Key.EndsWith(People, StringComparison.Ordinal) || entry.Key.EndsWith(Claims, StringComparison.Ordinal);
+
+    public string PickCut(Random random) => random.Next(4) == 0 ? Claims + "m" : RecordKey(random);
+
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
+    {
+        _site = site;
+        if ((await site.Client.Current.Cluster.MapAsync(cancellationToken)).ClusterVersion >= IndexClusterVersion)
+            await SetUpAsync(site.Client.Current);
+    }
+
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
+    {
+        var random = actor.Random;
+        await ((_isSetUp, actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
+        {
+            (false, true, _) => actor.ReadAsync(People, "set-up-indexes", SetUpAsync),
+            (true, true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
+            (true, true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
+            (true, false, < 3) => ClaimAsync(actor),
+            _ => actor.WriteAsync(People, "write-document", null, async client =>
+                await IsUniqueAsync(WriteAsync(client, random))),
+        });
+        await ThinkTime.RestAsync(actor, Rest, stop);
+    }
+
+    /// <summary>The cluster has been healed, so a failed call ends the run with its exception.</summary>
+    public async Task<bool> FinishAsync(RecordingClient actor)
+    {
+        var client = _site.Client.Current;
+        await SetUpAsync(client);
+        foreach (var index in Ordinary) await BuildAsync(client, index.On(People));
+        var copies = await client.ScanAsync(KvRange.All, new KvScanOptions { Content = KvScanContent.KeysOnly })
+            .Select(entry => entry.KeyText).Where(key => key.EndsWith(FirstOfPair, StringComparison.Ordinal))
+            .Select(key => key[..^FirstOfPair.Length]).ToListAsync();
+        foreach (var copy in copies)
+        {
+            // A copy may lack the ordinary indexes, which are dropped from time to time.
+            var names = (await client.Indexes.ListAsync(copy + People)).Select(status => status.Definition.Name);
+            foreach (var name in names.Union([ModelIndex.Names.Name])) await AuditAllAsync(copy + People, name);
+            await AuditAllAsync(copy + Claims, ModelIndex.Names.Name);
+        }
+        return true;
+
+        async Task AuditAllAsync(string prefix, string name)
+        {
+            await BuildAsync(client, (await client.Indexes.DescribeAsync(prefix, name)).Definition);
+            var before = await client.ReadRecordsAsync(prefix);
+            var count = await client.Indexes.CountAsync(prefix, name);
+            var audit = await QueryAsync(client, prefix, new ModelQuery(name), before) with { Count = count };
+            await actor.ReadAsync(prefix, IndexHistory.Audit,
+                _ => Task.FromResult(JsonSerializer.SerializeToNode(audit)));
+        }
+    }
+
+    private static string RecordKey(Random random) => $"{People}r{random.Next(Records)}";
+
+    /// <summary>Waits until the index is ready, after the end of a drop that a fault has interrupted.</summary>
+    private static async Task BuildAsync(KvClient client, KvIndexDefinition index)
+    {
+        if ((await client.Indexes.ListAsync(index.Prefix))
+            .Any(status => status.State == KvIndexState.Dropping && status.Definition.Equals(index)))
+            await client.Indexes.DropAsync(index.Prefix, index.Name);
+        await client.Indexes.CreateAsync(index);
+    }
+
+    private static async Task<JsonNode?> BuildOrDropAsync(KvClient client, Random random)
+    {
+        var index = Ordinary[random.Next(Ordinary.Length)];
+        if (random.Next(4) == 0) return await client.Indexes.DropAsync(People, index.Name);
+        return (await client.Indexes.BeginCreateAsync(index.On(People))).State.ToString();
+    }
+
+    private static async Task<JsonNode?> AuditAsync(KvClient client, Random random)
+    {
+        var (query, count) = random.Next(3) == 0 ? ModelQuery.DrawForPair(random.Next)
+            : (ModelQuery.Draw(random.Next, ModelIndex.All[random.Next(ModelIndex.All.Count)]), default(int?));
+        try
+        {
+            var audit = await QueryAsync(client, People, query, await client.ReadRecordsAsync(People));
+            return JsonSerializer.SerializeToNode(audit with { ExpectedCount = count });
+        }
+        catch (KvException e) when (e.Reason is KvErrorReason.IndexNotReady or KvErrorReason.IndexNotFound
+            && Ordinary.Any(index => index.Name == query.Index))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>While writers run, the result fits into one page, which shows one state.</summary>
+    private static async Task<IndexAudit> QueryAsync(KvClient client, string prefix, ModelQuery query,
+        Dictionary<string, string> before) => new(query, before,
+        await SdkModel.ReadPagesAsync(query.ToSdk(), page => client.Indexes.QueryAsync(prefix, query.Index, page)),
+        await client.ReadRecordsAsync(prefix));
+
+    /// <summary>Returns false if the write was refused because another record has its unique value.</summary>
+    private static async Task<bool> IsUniqueAsync(Task write)
+    {
+        try
+        {
+            await write;
+            return true;
+        }
+        catch (KvPreconditionFailedException e) when (e.Reason == KvErrorReason.UniqueViolation)
+        {
+            return false;
+        }
+    }
+
+    private async Task<JsonNode?> SetUpAsync(KvClient client)
+    {
+        foreach (var index in ModelIndex.All.Except(Ordinary)) await client.Indexes.CreateAsync(index.On(People));
+        await client.Indexes.CreateAsync(ModelIndex.Names.On(Claims));
+        await PutPairAsync(client, FirstOfPair, SecondOfPair);
+        _isSetUp = true;
+        return null;
+    }
+
+    /// <summary>Two steps claim each name, and each for two keys, which a split puts into different groups.</summary>
+    private Task<bool> ClaimAsync(RecordingClient actor)
+    {
+        var number = Interlocked.Increment(ref _claims);
+        var name = $"claim-{number / 2}";
+        return actor.WriteAsync(Claims, IndexHistory.Claim, name, async client =>
+            (await Task.WhenAll(TryAsync(client, 'a', name), TryAsync(client, 'z', name.ToUpperInvariant())))
+            .Count(hasWon => hasWon));
+
+        Task<bool> TryAsync(KvClient client, char letter, string spelling) =>
+            IsUniqueAsync(PutAsync(client, $"{Claims}{letter}{number}", ModelDocuments.Named(spelling, number)));
+    }
+
+    private Task WriteAsync(KvClient client, Random random)
+    {
+        // Before the unique indexes exist, their fields are left out, because duplicates would stop the builds.
+        var (key, other, indexes) = (RecordKey(random), RecordKey(random), _isSetUp ? ModelIndex.All : Ordinary);
+        return random.Next(12) switch
+        {
+            0 => client.DeleteAsync(key).AsTask(),
+            1 => client.DeleteAsync(new KvRange(key, key[..^1] + (char)(key[^1] + 2))),
+            2 or 3 => client.UpdateAsync(key,
+                KvUpdate.JsonMergePatch(ModelDocuments.DrawPatch(random.Next, NextStamp(), indexes))).AsTask(),
+            4 or 5 => PutAsync(client, key, Document(), TimeSpan.FromMilliseconds(random.Next(20, 500))),
+            6 when key != other => client.Transaction().AcrossRanges()
+                .Then(KvOperation.Put(key, Document()), KvOperation.Delete(other)).CommitAsync().AsTask(),
+            7 when _isSetUp => PutPairAsync(client, FirstOfPair, SecondOfPair),
+            8 when _isSetUp => PutPairAsync(client, SecondOfPair, FirstOfPair),
+            _ => PutAsync(client, key, Document()),
+        };
+
+        string Document() => ModelDocuments.Draw(random.Next, NextStamp(), indexes);
+    }
+
+    private static async Task PutAsync(KvClient client, string key, string value, TimeSpan? timeToLive = null) =>
+        await client.PutAsync(key, (KvBytes)value, new KvWriteOptions { TimeToLive = timeToLive });
+
+    private async Task PutPairAsync(KvClient client, string first, string second) =>
+        await client.Transaction().AcrossRanges().Then(
+            KvOperation.Put(first, ModelDocuments.Named(ModelDocuments.FirstOfPair, NextStamp())),
+            KvOperation.Put(second, ModelDocuments.Named(ModelDocuments.SecondOfPair, NextStamp()))).CommitAsync();
+
+    private long NextStamp() => Interlocked.Increment(ref _stamps);
+}
