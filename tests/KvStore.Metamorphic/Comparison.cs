@@ -13,9 +13,11 @@ internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverag
     private string _position = "";
 
     /// <summary>Returns the failure, or null if the runs agree.</summary>
-    public static async Task<string?> RunAsync(ulong seed, Scenario scenario, Coverage coverage, TextWriter? trace)
+    /// <param name="scenario">Null lets the seed choose: every fourth has indexes, and the others are standard.</param>
+    public static async Task<string?> RunAsync(ulong seed, Scenario? scenario, Coverage coverage, TextWriter? trace)
     {
-        var comparison = new Comparison(seed, scenario, coverage, trace);
+        var comparison =
+            new Comparison(seed, scenario ?? (seed % 4 == 0 ? Scenario.Indexes : Scenario.Standard), coverage, trace);
         try
         {
             await comparison.RunAsync(RunKind.Undisturbed);
@@ -32,7 +34,10 @@ internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverag
     {
         using var cluster = new TestCluster(seed)
         {
-            AwaitsUpgrade = scenario == Scenario.Updates && kind == RunKind.Disturbed,
+            OldVersion = (kind, scenario) switch
+            {
+                (RunKind.Disturbed, Scenario.Updates) => 4, (RunKind.Disturbed, Scenario.Indexes) => 5, _ => null,
+            },
         };
         _position = $"start of the {kind} run";
         await cluster.DriveAsync(RunStepsAsync(cluster, kind));
@@ -44,18 +49,25 @@ internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverag
         using var client = new TestClient(cluster);
         // The seed also decides at which step the application changes over to a restored cluster, if at all.
         var changeover = VirtualRandom.Stream(seed, "changeover").Next(Schedule.Steps * 3 / 2);
-        var disturber = kind == RunKind.Disturbed ? new Disturber(seed, client, changeover, coverage, Log) : null;
+        var disturber = kind == RunKind.Undisturbed ? null : new Disturber(seed, client, changeover, coverage, Log)
+        {
+            UpgradeStep = VirtualRandom.Stream(seed, "upgrade")
+                .Next(scenario == Scenario.Indexes ? IndexCommands.FirstStep : Schedule.Steps * 2 / 3),
+        };
         var compared = 0;
         for (var number = 0; number < Schedule.Steps; number++)
         {
             _position = $"before step {number} of the {kind} run";
             if (disturber is not null) await disturber.BeforeStepAsync(number);
             if (number == changeover) await (disturber?.RestoreAsync() ?? client.ChangeOverInPlaceAsync());
+            if (number == changeover && scenario == Scenario.Indexes)
+                await RunStepAsync(number, _ => IndexCommands.AuditIndexesAsync);
             await RunStepAsync(number, random => CommandList.Choose(number, scenario, random));
             if ((number + 1) % Schedule.StepsPerRound != 0) continue;
             if (disturber is not null) await disturber.FinishHandOffAsync();
             await cluster.Time.FinishRoundAsync();
             await RunStepAsync(number, _ => KeyspaceCommands.ReadEverythingAsync);
+            if (scenario == Scenario.Indexes) await RunStepAsync(number, _ => IndexCommands.AuditIndexesAsync);
         }
 
         async Task RunStepAsync(int number, Func<VirtualRandom, Command> choose)

@@ -19,8 +19,9 @@ internal static class MetamorphicCommand
           --seed SEED   runs only this seed
           --trace       prints every step and disturbance
           --updates     adds atomic updates, and an upgrade from cluster version 4
+          --indexes     adds secondary indexes to every seed instead of every fourth
           --plant NAME  enables a planted bug
-          --plants all  requires that each planted omission of range state is found
+          --plants all  requires that each planted bug that names this test is found
         """;
 
     public static async Task<int> RunAsync(string[] words, TextWriter output, TextWriter errors)
@@ -28,7 +29,7 @@ internal static class MetamorphicCommand
         try
         {
             var arguments = new Arguments(words, ["runs", "from", "seed", "plant", "plants"],
-                ["trace", "updates", "help"]);
+                ["trace", "updates", "indexes", "help"]);
             if (arguments.Has("help"))
             {
                 output.WriteLine(Usage);
@@ -55,7 +56,8 @@ internal static class MetamorphicCommand
         var first = only ?? arguments.Number("from", 0, uint.MaxValue) ?? 1;
         var runs = only is null ? arguments.Number("runs", 1, uint.MaxValue) ?? 10 : 1;
         var plant = arguments.Text("plant") is { } name ? $" --plant {name}" : "";
-        var (scenario, option) = arguments.Has("updates") ? (Scenario.Updates, " --updates") : (Scenario.Standard, "");
+        var (scenario, option) = arguments.Has("updates") ? (Scenario.Updates, " --updates")
+            : arguments.Has("indexes") ? (Scenario.Indexes, " --indexes") : (default(Scenario?), "");
         var trace = arguments.Has("trace") ? output : null;
         var (coverage, failures) = (new Coverage(), 0UL);
         for (var seed = first; seed < first + runs; seed++)
@@ -81,20 +83,20 @@ internal static class MetamorphicCommand
             if (finding is not null) found++;
             output.WriteLine($"{bug.Name}: {finding ?? $"NOT FOUND in {PlantSeedsMax} seeds"}");
         }
-        output.WriteLine($"{found} of {bugs.Count} planted omissions found");
+        output.WriteLine($"{found} of {bugs.Count} planted bugs found");
         return found > 0 && found == bugs.Count ? Passed : Failed;
     }
 
     private static async Task<string?> FindAsync(PlantedBug bug)
     {
+        var scenario = bug.Name.Contains("index", StringComparison.Ordinal) ? Scenario.Indexes : Scenario.Standard;
         for (var seed = 1UL; seed <= PlantSeedsMax; seed++)
         {
             Plants.Set(bug);
-            var failure = await Comparison.RunAsync(seed, Scenario.Standard, new Coverage(), trace: null);
+            var failure = await Comparison.RunAsync(seed, scenario, new Coverage(), trace: null);
             Plants.Set();
             // A seed that also fails without the bug shows nothing about it.
-            if (failure is not null
-                && await Comparison.RunAsync(seed, Scenario.Standard, new Coverage(), trace: null) is null)
+            if (failure is not null && await Comparison.RunAsync(seed, scenario, new Coverage(), trace: null) is null)
                 return $"found at seed {seed}, {failure}";
         }
         return null;

@@ -9,4 +9,10 @@ internal enum Scenario
     /// computes them, and is upgraded at a random step.
     /// </summary>
     Updates,
+
+    /// <summary>
+    /// Half of the commands use secondary indexes. The disturbed run starts at the previous cluster version, and is
+    /// upgraded before the first index is created.
+    /// </summary>
+    Indexes,
 }

@@ -20,6 +20,7 @@ public sealed class PlantedCopy(string root)
     ];
     private static readonly string[] Files =
     [
+        "jepsen/KvStore.Jepsen/Workloads/Indexes/SdkModel.cs",
         "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "tests/Directory.Build.props",
         "BannedSymbols.txt", "global.json", ".editorconfig", "docs/operating/monitoring.md",
     ];

@@ -68,11 +68,26 @@ internal static class CommandList
         UpdateCommands.SellOrRestockAsync, UpdateCommands.SellOrRestockAsync, UpdateCommands.SellInteractivelyAsync,
     ];
 
+    private static readonly Command[] Indexes =
+    [
+        .. Enumerable.Repeat<Command>(IndexCommands.PutDocumentAsync, 7),
+        .. Enumerable.Repeat<Command>(IndexCommands.QueryIndexAsync, 4),
+        IndexCommands.CreateIndexAsync, IndexCommands.CreateIndexAsync, IndexCommands.DropIndexAsync,
+        IndexCommands.PatchDocumentAsync, IndexCommands.PatchDocumentAsync, IndexCommands.SwapDocumentsAsync,
+        IndexCommands.QueryIndexInTransactionAsync, IndexCommands.QueryIndexInTransactionAsync,
+    ];
+
     private static readonly Command[] Weighted =
         [.. All.SelectMany(each => Enumerable.Repeat(each.Command, each.Weight))];
 
     /// <summary>The first steps create keyspaces, so that few later steps fail for lack of one.</summary>
-    public static Command Choose(int step, Scenario scenario, VirtualRandom random) =>
-        step < 4 ? KeyspaceCommands.CreateKeyspaceAsync
-        : random.Pick(scenario == Scenario.Updates && random.Chance(50) ? Updates : Weighted);
+    public static Command Choose(int step, Scenario scenario, VirtualRandom random) => (scenario, step) switch
+    {
+        (_, < 4) => KeyspaceCommands.CreateKeyspaceAsync,
+        (Scenario.Updates, _) when random.Chance(50) => random.Pick(Updates),
+        (Scenario.Indexes, < IndexCommands.FirstStep) => IndexCommands.PutDocumentAsync,
+        (Scenario.Indexes, < IndexCommands.FirstStep + 5) => IndexCommands.CreateIndexAsync,
+        (Scenario.Indexes, _) when random.Chance(50) => random.Pick(Indexes),
+        _ => random.Pick(Weighted),
+    };
 }

@@ -64,6 +64,8 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
 
     public bool Chance(int percent) => random.Chance(percent);
 
+    public int Next(int count) => random.Next(count);
+
     /// <summary>Draws an argument and records it.</summary>
     public T OneOf<T>(params T[] choices) => Record(random.Pick(choices));
 
@@ -117,7 +119,7 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
     /// <summary>A restore may give a lease its full TTL again, so no lease expires in the next round.</summary>
     public TimeSpan LeaseTtl() => OneOf(Schedule.ThisRound, Schedule.AfterTheRun);
 
-    private T Record<T>(T argument)
+    public T Record<T>(T argument)
     {
         _arguments.Add($"{argument}");
         return argument;

@@ -12,7 +12,7 @@ internal sealed class Disturber
     private readonly Action<string> _log;
     private readonly RangeChanges _ranges;
     private readonly BackupAndRestore _backup;
-    private readonly int _changeover, _upgrade;
+    private readonly int _changeover;
     /// <summary>The step before which a continuous backup starts, or null for a restore from a full backup.</summary>
     private readonly int? _logStart;
     private readonly int[] _restarts;
@@ -23,12 +23,14 @@ internal sealed class Disturber
         (_client, _changeover, _coverage, _log) = (client, changeover, coverage, log);
         _random = VirtualRandom.Stream(seed, "disturbances");
         _policies = VirtualRandom.Stream(seed, "policies");
-        _upgrade = VirtualRandom.Stream(seed, "upgrade").Next(Schedule.Steps * 2 / 3);
         _ranges = new RangeChanges(client.Cluster, _random, Report);
         _backup = new BackupAndRestore(client.Cluster);
         if (changeover < Schedule.Steps && _random.Chance(50)) _logStart = Math.Max(0, changeover - _random.Next(50));
         _restarts = [.. Enumerable.Range(0, Schedule.RestartsMax).Select(_ => _random.Next(Schedule.Steps))];
     }
+
+    /// <summary>The step before which a cluster with an old version is upgraded.</summary>
+    public required int UpgradeStep { get; init; }
 
     public async Task BeforeStepAsync(int step)
     {
@@ -38,7 +40,7 @@ internal sealed class Disturber
             await _backup.StartLogAsync();
             Report("StartContinuousBackup", "", true);
         }
-        if (step == _upgrade && _client.Cluster.AwaitsUpgrade) await UpgradeAsync();
+        if (step == UpgradeStep && _client.Cluster.OldVersion is not null) await UpgradeAsync();
         if (_restarts.Contains(step)) await RestartAsync();
         if (_policies.Chance(1)) await _ranges.PlaceAsync();
         if (!_random.Chance(15)) return;
@@ -69,7 +71,7 @@ internal sealed class Disturber
 
     private async Task UpgradeAsync()
     {
-        _client.Cluster.AwaitsUpgrade = false;
+        _client.Cluster.OldVersion = null;
         var version = await _client.Sdk.Cluster.UpgradeAsync();
         // The SDK stops computing updates itself when it fetches a map with the new version.
         await _client.Sdk.Cluster.MapAsync();

@@ -34,8 +34,8 @@ internal sealed class TestCluster : IDisposable
 
     public VirtualTime Time { get; }
 
-    /// <summary>Whether a new cluster, also one that replaces this one, starts at cluster version 4.</summary>
-    public bool AwaitsUpgrade { get; set; }
+    /// <summary>The version of a new cluster, also of one that replaces this one. Null means the newest.</summary>
+    public uint? OldVersion { get; set; }
 
     /// <summary>
     /// Runs the simulator until the task is complete. The thread pool has one worker, and the simulator takes a step
@@ -119,7 +119,7 @@ internal sealed class TestCluster : IDisposable
         DataGroups = DataGroups, ReplicasPerGroup = 1, Token = $"cluster-{_generation}",
         DataDirectory = $"/data/{_generation}", WatchBookmarkInterval = TimeSpan.FromSeconds(2),
         Founders = [options.Founders[0] with { ClientAddress = ClientAddress }],
-        FirstClusterVersionMax = AwaitsUpgrade ? 4 : options.FirstClusterVersionMax,
+        FirstClusterVersionMax = OldVersion ?? options.FirstClusterVersionMax,
     };
 
     private async Task CrashAsync()
