@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.HttpApi;
+using KvStore.Bench.Suite.Indexes;
 using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Production;
 using KvStore.Bench.Suite.RealData;
@@ -61,6 +62,9 @@ internal static class BenchSuite
                 break;
             case SuiteKind.RealData:
                 new RealDataBench(workspace, options.RealData!).RunAsync(output).GetAwaiter().GetResult();
+                break;
+            case SuiteKind.Indexes:
+                new IndexBench(workspace, options.Indexes!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.EtcdApi:
                 new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();

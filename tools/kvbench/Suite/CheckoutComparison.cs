@@ -11,6 +11,10 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     public const double RatioMax = 1.05;
     private readonly SuiteOptions _options = workspace.Options;
 
+    private string[]? Operations { get; init; }
+
+    private Action<LocalCluster>? Prepare { get; init; }
+
     /// <summary>Microseconds of CPU time per operation.</summary>
     private readonly record struct Cost(double Nodes, double Client)
     {
@@ -30,14 +34,18 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     }
 
     /// <summary>Measures the rows of a <see cref="TargetTable"/> against the checkout of <c>--against</c>.</summary>
-    public static List<TargetResult> AgainstTarget(Workspace workspace, int pairs, double ratioMax)
+    /// <param name="operations">The operations to measure, or null for puts and gets.</param>
+    /// <param name="prepare">Changes this checkout's cluster before the first measurement.</param>
+    public static List<TargetResult> AgainstTarget(Workspace workspace, int pairs, double ratioMax,
+        string[]? operations = null, Action<LocalCluster>? prepare = null)
     {
         var target = $"at most {ratioMax:N2} times";
         if (workspace.Options.OtherCheckout is not { } root)
             return [new("CPU time per operation", "not measured without --against", null, target, null)];
         using var paired = workspace.With(workspace.Options with { Rounds = pairs });
         var other = new Checkout(root);
-        return new CheckoutComparison(paired, other).Compare(Console.Error).ConvertAll(load =>
+        var comparison = new CheckoutComparison(paired, other) { Operations = operations, Prepare = prepare };
+        return comparison.Compare(Console.Error).ConvertAll(load =>
             new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
                 $"{load.Ratio:N2} times that of {other.Name}", null, target, load.Ratio <= ratioMax));
     }
@@ -47,8 +55,9 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     {
         using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         using var otherCluster = LocalCluster.Start(workspace, other, _options.SecondPort);
+        Prepare?.Invoke(ourCluster);
         var loads = (from target in (string[])["session", "unary"]
-                     from operation in (string[])["put", "get"]
+                     from operation in Operations ?? ["put", "get"]
                      from callers in _options.Callers
                      select new Load(target, operation, callers)).ToList();
         List<(Load Load, Cost Ours, Cost Other)> results = [];

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>The server processes of a running KvStore or etcd cluster.</summary>
+/// <summary>The server processes of a running KvStore, etcd or PostgreSQL cluster.</summary>
 internal interface IServers
 {
     IEnumerable<Process> Nodes();

@@ -12,6 +12,7 @@ internal enum SuiteKind
     Regions,
     Large,
     RealData,
+    Indexes,
     EtcdApi,
     EtcdCompaction,
     HttpApi,

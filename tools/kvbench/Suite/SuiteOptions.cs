@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Indexes;
 using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.RealData;
 using KvStore.Bench.Suite.Regions;
@@ -32,6 +33,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --regions [--quick]              measures clusters in three regions that are 60 ms apart
         tools/bench --large [--quick]                measures memory, restarts and transfers with large data
         tools/bench --real-data [--quick]            measures reads, disk space and backups on realistic data
+        tools/bench --indexes [--ours-only]          measures secondary indexes, beside PostgreSQL with jsonb
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
         tools/bench --api http [--ours-only]         compares the HTTP API with etcd's JSON gateway and with unary gRPC
@@ -42,7 +44,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
           --keys N                    distinct keys (default 10000)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
-          --ours-only                 does not start etcd
+          --ours-only                 does not start etcd or PostgreSQL
           --etcd FILE                 the etcd program (default etcd on the PATH)
           --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
                                       before followers have synced it, whereas etcd and KvStore sync first.
@@ -64,13 +66,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
         {RealDataOptions.Usage}
 
+        {IndexOptions.Usage}
+
         {EtcdApiOptions.Usage}
         """;
 
     private static readonly string[] Switches =
     [
         "secure", "large", "transactions", "scale", "compaction", "ours-only", "sweep", "production", "cliffs",
-        "regions", "real-data", "quick", "encryption",
+        "regions", "real-data", "indexes", "quick", "encryption",
     ];
 
     private static readonly string[] Benchmarks =
@@ -90,6 +94,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.RealData"/>.</summary>
     public RealDataOptions? RealData { get; init; }
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.Indexes"/>.</summary>
+    public IndexOptions? Indexes { get; init; }
+
+    /// <summary>The directory of PostgreSQL's programs, or null to search the <c>PATH</c>.</summary>
+    public string? PostgresDirectory { get; init; }
 
     /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
     public string? EtcdProgram { get; init; }
@@ -112,9 +122,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     public int DotNextPort => BasePort + 60;
 
+    /// <summary>The port of the primary. The standbys use the following ones.</summary>
+    public int PostgresPort => BasePort + 80;
+
     public double WarmUpSeconds =>
         Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs or SuiteKind.Large
-            or SuiteKind.RealData or SuiteKind.HttpApi || IsProductionSetup(Kind) ? 1 : 3;
+            or SuiteKind.RealData or SuiteKind.HttpApi or SuiteKind.Indexes || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -133,17 +146,21 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments) : null;
         var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments) : null;
         var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments) : null;
+        var indexes = Selects(args, "--indexes", "--cliffs", "--regions", "--large", "--real-data")
+            ? IndexOptions.Take(arguments) : null;
         if (cliffs is null && regions is null && large is null && real is null && args.Contains("--quick"))
             throw new UsageException("--quick needs --cliffs, --regions, --large or --real-data");
         var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
             : large is not null ? SuiteKind.Large : real is not null ? SuiteKind.RealData
+            : indexes is not null ? SuiteKind.Indexes
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--encryption") ? SuiteKind.Encryption
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Text("callers")
             ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256"
-                : kind is SuiteKind.Ycsb or SuiteKind.HttpApi ? "64" : other is null ? "1 64 256" : "128");
+                : kind is SuiteKind.Ycsb or SuiteKind.HttpApi or SuiteKind.Indexes ? "64"
+                : other is null ? "1 64 256" : "128");
         var rounds = kind switch
         {
             _ when other is not null => 11,
@@ -159,8 +176,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         var peer = arguments.Text("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: cliffs?.Rounds ?? large?.Rounds ?? real?.Rounds ?? arguments.Integer("rounds", rounds, 1, 1000),
-            Seconds: cliffs?.Seconds ?? large?.Seconds ?? real?.Seconds
+            Rounds: cliffs?.Rounds ?? large?.Rounds ?? real?.Rounds ?? indexes?.Rounds
+                ?? arguments.Integer("rounds", rounds, 1, 1000),
+            Seconds: cliffs?.Seconds ?? large?.Seconds ?? real?.Seconds ?? indexes?.Seconds
                 ?? arguments.Real("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: arguments.Integer("keys", keys, 1, 100_000_000),
@@ -172,6 +190,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
             Cliffs = cliffs, Regions = regions, Large = large, RealData = real, EtcdProgram = arguments.Text("etcd"),
+            Indexes = indexes, PostgresDirectory = arguments.Text("postgres"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd

@@ -11,6 +11,9 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
 {
     public bool HasEtcdColumn { get; init; }
 
+    /// <summary>The heading of that column, for a benchmark that compares with another system.</summary>
+    public string PeerName { get; init; } = "etcd";
+
     /// <summary>
     /// Logs each row's results as soon as they are known, and prints the table at the end. A row that fails does not
     /// stop the others, and an interrupted run prints the rows it has.
@@ -53,7 +56,7 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
         output.WriteLine($"\n{heading}");
         if (string.Join(", ", reductions) is { Length: > 0 } reduced)
             output.WriteLine($"This run is reduced: {reduced}.");
-        output.WriteLine($"\n| load | measured |{(HasEtcdColumn ? " etcd |" : "")} target | target met |");
+        output.WriteLine($"\n| load | measured |{(HasEtcdColumn ? $" {PeerName} |" : "")} target | target met |");
         output.WriteLine($"|---|---|{(HasEtcdColumn ? "---|" : "")}---|---|");
         foreach (var result in results) output.WriteLine(Line(result));
         output.WriteLine();

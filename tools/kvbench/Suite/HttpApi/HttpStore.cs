@@ -13,6 +13,14 @@ internal sealed class HttpStore : IDisposable
     public async ValueTask PutAsync(string endpoint, string key, byte[] value) =>
         await SendAsync(HttpMethod.Put, $"{endpoint}/v1/keyspaces/default/keys/{key}", value);
 
+    /// <exception cref="BenchException">No record has the value.</exception>
+    public async ValueTask LookUpAsync(string endpoint, string prefix, string index, string value)
+    {
+        var address = $"{endpoint}/v1/keyspaces/default/indexes/{index}/query?prefix={prefix}&eq={value}";
+        if ((await SendAsync(HttpMethod.Get, address, null)).AsSpan().IndexOf("\"key\""u8) < 0)
+            throw new BenchException($"GET {address} found no record.");
+    }
+
     /// <summary>Calls a method of etcd's JSON gateway, such as <c>kv/put</c>.</summary>
     public async ValueTask CallEtcdAsync(string endpoint, string method, byte[] json) =>
         await SendAsync(HttpMethod.Post, $"{endpoint}/v3/{method}", json);
