@@ -1,12 +1,11 @@
-using System.Security.Cryptography;
 using KvStore.Client;
 using KvStore.Jepsen.Disks;
 
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Gives nodes a new master key, and cuts their power while they rewrite their files. The first fault switches
-/// encryption on for all nodes, and each later one rotates the key of one node.
+/// Rotates the master key of a node, and cuts its power while it rewrites its files. With this nemesis, all nodes
+/// encrypt their files from the start.
 /// </summary>
 internal sealed class EncryptionNemesis : INemesis
 {
@@ -14,33 +13,24 @@ internal sealed class EncryptionNemesis : INemesis
 
     public string Name => "encryption";
 
-    public string Summary => "switch encryption on and rotate keys, with power cuts during the rewrite (needs root)";
+    public string Summary => "encrypt all nodes, rotate one key, and cut the power during the rewrite (needs root)";
 
     public DiskKind Disk => DiskKind.Image;
 
     public async Task StrikeAsync(NemesisContext context)
     {
-        var victims = context.Some(context.Cluster.HasMasterKeys ? 1 : context.Nodes);
-        using var claim = await context.ClaimAsync(victims);
-        var fault = context.Log.Begin(Name, $"new master key and power cut of {NemesisContext.Names(victims)}");
-        var key = RandomNumberGenerator.GetBytes(32);
-        foreach (var victim in victims)
-        {
-            context.Cluster.Nodes[victim].Kill();
-            context.Cluster.SetMasterKey(victim, key);
-            context.Cluster.Nodes[victim].Start();
-        }
-
+        var victim = context.Some(1)[0];
+        using var claim = await context.ClaimAsync(victim);
+        var node = context.Cluster.Nodes[victim];
+        var fault = context.Log.Begin(Name, $"new master key and power cut of node {node.Id}");
+        node.Kill();
+        var id = context.Cluster.ChangeMasterKey(victim);
+        node.Start();
         // The next rotation offers only this key as the previous one, so the node must have adopted it.
-        var id = Convert.ToHexStringLower(SHA256.HashData(key))[..16];
-        foreach (var victim in victims) await UntilAdoptedAsync(context, victim, id);
-        using var cut = new CancellationTokenSource();
-        var rewrites = Task.WhenAll(victims.Select(victim => RewriteAsync(context, victim, cut.Token)));
-        await Task.Delay(TimeSpan.FromSeconds(0.1 + 2 * context.Random.NextDouble()));
-        await cut.CancelAsync();
-        await rewrites;
-        await PowerNemesis.CutAsync(context.Cluster, victims);
-        foreach (var victim in victims) context.Cluster.Nodes[victim].Start();
+        await UntilAdoptedAsync(context, victim, id);
+        await RewriteAsync(context, victim, TimeSpan.FromSeconds(0.2 + 3 * context.Random.NextDouble()));
+        await PowerNemesis.CutAsync(context.Cluster, [victim]);
+        node.Start();
         context.Log.End(fault);
     }
 
@@ -66,16 +56,17 @@ internal sealed class EncryptionNemesis : INemesis
             $"node {n + 1} does not report the key {id}, but '{last}': {context.Cluster.Nodes[n].LastLine()}");
     }
 
-    /// <summary>The node continues the rewrite when the wait is cancelled.</summary>
-    private async Task RewriteAsync(NemesisContext context, int n, CancellationToken cut)
+    /// <summary>The node continues the rewrite when the wait ends.</summary>
+    private async Task RewriteAsync(NemesisContext context, int n, TimeSpan wait)
     {
+        using var limit = new CancellationTokenSource(wait);
         try
         {
-            await context.Client.Cluster.RewriteFilesAsync(context.Cluster.Endpoints[n], cut);
+            await context.Client.Cluster.RewriteFilesAsync(context.Cluster.Endpoints[n], limit.Token);
         }
-        catch (Exception ended) when (ended is OperationCanceledException or KvUnavailableException)
+        catch (Exception ended) when (ended is OperationCanceledException or KvException)
         {
-            context.Log.End(context.Log.Begin(Name, $"the rewrite of node {n + 1} is unfinished"));
+            context.Log.End(context.Log.Begin(Name, $"the rewrite of node {n + 1} is unfinished: {ended.Message}"));
         }
     }
 }

@@ -41,6 +41,9 @@ internal sealed record ClusterOptions
     /// </summary>
     public Func<int, NodeClock>? Clock { get; init; }
 
+    /// <summary>Whether each node starts with a master key of its own.</summary>
+    public bool IsEncrypted { get; init; }
+
     /// <summary>Environment variables of the nodes.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using KvStore.Jepsen.Disks;
 using KvStore.Jepsen.Network;
 
@@ -82,6 +83,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
                 Directory.CreateDirectory(cluster.HomeOf(n));
                 await cluster.Disks[n].CreateAsync(cancellationToken);
                 cluster.SetClock(n, options.Clock?.Invoke(n) ?? NodeClock.Right);
+                if (options.IsEncrypted) cluster.ChangeMasterKey(n);
             }
 
             if (cluster.Certificates is { } certificates)
@@ -107,15 +109,15 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <summary>Sets the TLS mode of the node with the given zero-based index. The node must be down.</summary>
     public void SetTls(int n, NodeTls tls) => Configure(n, _settings[n].Clock, tls);
 
-    public bool HasMasterKeys => _configuration.KeyFiles.Count > 0;
-
-    /// <summary>Switches encryption on for a node, or rotates its master key, from its next start.</summary>
-    public void SetMasterKey(int n, byte[] key)
+    /// <summary>Gives a node a new master key from its next start, and returns the key's id.</summary>
+    public string ChangeMasterKey(int n)
     {
+        var key = RandomNumberGenerator.GetBytes(32);
         var file = Path.Combine(_options.Directory, $"master-{Guid.NewGuid():N}.key");
         File.WriteAllText(file, Convert.ToBase64String(key));
         _configuration.KeyFiles[n] = (file, _configuration.KeyFiles.GetValueOrDefault(n).Current ?? "");
         Configure(n, _settings[n].Clock, _settings[n].Tls);
+        return Convert.ToHexStringLower(SHA256.HashData(key))[..16];
     }
 
     /// <summary>Waits until every running node answers /readyz with 200.</summary>

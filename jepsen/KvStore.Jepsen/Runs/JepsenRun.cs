@@ -164,6 +164,7 @@ internal sealed class JepsenRun
         // replicas, which needs spare nodes.
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
         Balances = _nemeses.Exists(n => n is MoveNemesis),
+        IsEncrypted = _nemeses.Exists(n => n is EncryptionNemesis),
         Wiring = _nemeses.Any(n => n.Wiring == NetworkMode.Packets) ? NetworkMode.Packets : NetworkMode.Proxies,
         Regions = _options.Regions,
         Disk = _nemeses.Select(n => n.Disk).DefaultIfEmpty(DiskKind.Directory).Max(),
