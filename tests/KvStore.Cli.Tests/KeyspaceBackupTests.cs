@@ -3,6 +3,7 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
+using KvStore.Client.Indexes;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
@@ -68,7 +69,13 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         await WhileSavingAsync(async () =>
         {
             await Client.Keyspace("orders").PutAsync("logged", "logged");
+            await Client.Keyspace("orders").Indexes.CreateAsync(new("json/", "logged", new KvIndexField("/id")));
+            var created = await NextSecondAsync();
+            await Patiently.UntilAsync(
+                async () => (await store.ListRecoveryWindowsAsync()).Any(window => window.Until >= created),
+                "the index is restorable");
             first = await NextSecondAsync();
+            await Client.Keyspace("orders").Indexes.DropAsync("json/", "logged");
             await Client.Keyspaces.DropAsync("orders");
         });
         await CreateAsync("orders", "second");
@@ -92,6 +99,7 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         Assert.Contains("It was dropped", refused.Message, StringComparison.Ordinal);
         await store.RestoreAsync(Client, new() { RecoveryPoint = first, Prefix = whole });
         Assert.Equal(["first=first", "logged=logged"], await ReadAsync(Client, "orders"));
+        Assert.Single(await Client.Keyspace("orders").Indexes.ListAsync());
         await using var target = await KvTestCluster.StartAsync();
         await store.RestoreAsync(target.Client, new() { RecoveryPoint = second });
         Assert.Equal(["second=second", "x=x"], await ReadAsync(target.Client, "orders"));
@@ -107,6 +115,32 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
             await await Task.WhenAny(steps(), saving);
             await stop.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => saving);
+        }
+    }
+
+    [Fact]
+    public async Task A_restore_maintains_an_existing_index_and_declares_a_saved_one_under_the_new_prefix()
+    {
+        var email = new KvIndexField("/email") { IsLowercase = true };
+        await Client.Indexes.CreateAsync(new KvIndexDefinition("app/users/", "email", email) { IsUnique = true });
+        await Client.PutAsync("app/users/1", """{"email":"Ann"}""");
+        using var store = new KvBackupStore(_home);
+        await store.CreateBackupAsync(Client);
+        await Client.DeleteAsync("app/users/1");
+        await Client.Keyspaces.CreateAsync("other");
+
+        await store.RestoreAsync(Client, new() { Prefix = new KvRestorePrefix("app/users/1") });
+        var renamed = new KvRestorePrefix("app/") { TargetKeyspace = "other", TargetPrefix = "copy/" };
+        await store.RestoreAsync(Client, new() { Prefix = renamed });
+
+        foreach (var (keyspace, prefix) in new[] { ("default", "app/users/"), ("other", "copy/users/") })
+        {
+            var indexes = Client.Keyspace(keyspace).Indexes;
+            var restored = Assert.Single(await indexes.ListAsync()).Definition;
+            Assert.Equal(new KvIndexDefinition(prefix, "email", email) { IsUnique = true }, restored);
+            await indexes.CreateAsync(restored);
+            var found = await indexes.QueryAsync(prefix, "email", new() { Equal = ["ann"] });
+            Assert.Equal($"{prefix}1", Assert.Single(found.Items).KeyText);
         }
     }
 

@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Client.Indexes;
 using KvStore.Client.Transactions;
 using KvStore.Client.Users;
 using static KvStore.Server.Tests.Access.UserCluster;
@@ -8,6 +9,46 @@ namespace KvStore.Server.Tests.Access;
 /// <summary>The groups of this cluster are on two different nodes, so the parts of a transaction are too.</summary>
 public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
+    [Fact]
+    public async Task An_index_is_visible_only_to_users_who_may_read_its_whole_prefix()
+    {
+        var index = new KvIndexDefinition("staff/", "city", new KvIndexField("/city"));
+        foreach (var key in (string[])["staff/1", "staff/2"]) await cluster.Root.PutAsync(key, """{"city":"Oslo"}""");
+        await cluster.Root.Indexes.CreateAsync(index);
+        var readerCertificate = await cluster.AddAsync("staff-reader", On("staff/", KvAccess.Read));
+        var reader = cluster.Connect(readerCertificate);
+        var ownRange = new KvPermission(KvAccess.ReadWrite, new KvRange("staff/", "staff/2"));
+        var partialCertificate = await cluster.AddAsync("staff-partial", ownRange);
+        var partial = cluster.Connect(partialCertificate);
+
+        var query = new KvIndexQuery { Equal = ["Oslo"], Size = 1 };
+        var cursor = (await reader.Indexes.QueryAsync("staff/", "city", query)).NextCursor;
+        var second = await reader.Indexes.QueryAsync("staff/", "city", query with { Cursor = cursor });
+        Assert.Equal("staff/2", Assert.Single(second.Items).KeyText);
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => reader.Indexes.QueryAsync("staff/", "city", query with { Cursor = cursor, Equal = ["Rome"] }));
+        Assert.Equal(2, await reader.RunAsync(async tx => await reader.Indexes.CountAsync(tx, "staff/", "city")));
+        Assert.Equal(index, Assert.Single(await reader.Indexes.ListAsync()).Definition);
+        Assert.Empty(await partial.Indexes.ListAsync());
+        Func<Task>[] forbidden =
+        [
+            () => reader.Indexes.CreateAsync(index), () => reader.Indexes.RepairAsync("staff/", "city"),
+            () => reader.Indexes.DropAsync("staff/", "city"), () => partial.Indexes.QueryAsync("staff/", "city"),
+            () => partial.Indexes.CountAsync("staff/", "city"), () => partial.Indexes.VerifyAsync("staff/", "city"),
+            () => partial.Indexes.DescribeAsync("staff/", "city"),
+        ];
+        foreach (var call in forbidden) await Assert.ThrowsAsync<KvPermissionDeniedException>(call);
+
+        // The conditions of another user's query would reveal when records of the prefix change.
+        var prefix = Google.Protobuf.ByteString.CopyFromUtf8("staff/");
+        var count = await new Protocol.V1.Indexes.IndexesClient(cluster.Dial(readerCertificate))
+            .CountAsync(new() { Index = new() { Prefix = prefix, Name = "city" }, Transaction = new() });
+        var probe =
+            new Protocol.V1.TransactionRequest { AcrossRanges = true, Compares = { count.Conditions.Compares } };
+        Assert.Equal(Protocol.V1.ErrorCode.PermissionDenied,
+            (await AnyCall.MakeAsync(cluster.Dial(partialCertificate), "Kv/Transaction", probe)).Code);
+    }
+
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
