@@ -87,13 +87,18 @@ internal sealed class IndexPlanner(EntryContext entry, IndexRepair? repair = nul
     }
 
     /// <summary>
-    /// Adds all entries of the records that were read, and removes the suspects. A suspect that its record still
-    /// derives is both removed and added, and therefore stays.
+    /// Adds all entries of the records that were read, unless the step has suspects. Such a step only removes entries,
+    /// so that it succeeds even if the record is invalid, or needs a unique value that another stale entry holds.
     /// </summary>
     private void PlanRepair(HostedRange range, Transaction transaction, TransactionResponse response, IndexRepair step)
     {
         var schema = entry.Indexes.Find(range.Descriptor.Keyspace, step.IndexId)
             ?? throw NotIndexable(new(RefusalCode.IndexNotMaintained, step.IndexId));
+        if (step.Suspects.Count > 0)
+        {
+            RemoveStaleEntries(range, transaction, schema, step);
+            return;
+        }
         foreach (var record in response.Results.SelectMany(result => result.Get?.Kvs ?? []))
         {
             var key = record.Key.Span;
@@ -101,10 +106,20 @@ internal sealed class IndexPlanner(EntryContext entry, IndexRepair? repair = nul
             if (schema.Derive(key, value.Span, out var entryKeys) is { } refusal) throw NotIndexable(refusal);
             foreach (var entryKey in entryKeys) _changes.Add(schema, entryKey, schema.EntryValueOf(key));
         }
-        var named = new SortedSet<byte[]>(transaction.Success.Where(operation => operation.Get is { HasEnd: false })
-            .Select(operation => operation.Get.Key.ToByteArray()), ByteOrder.Instance);
-        foreach (var suspect in step.Suspects.Where(each => named.Contains(schema.RecordKeyOf(each.Value.Span))))
-            _changes.Remove(schema, suspect.Key.ToByteArray(), suspect.Value.Span);
+    }
+
+    private void RemoveStaleEntries(HostedRange range, Transaction transaction, IndexSchema schema, IndexRepair step)
+    {
+        foreach (var get in transaction.Success.Select(operation => operation.Get))
+        {
+            if (get is not { HasEnd: false, Key: var key } || !schema.Covers(key.Span)) continue;
+            var derived = Read(range, key.Span) is { } value && IndexSchema.Parse(value.Span) is { } document
+                ? schema.EntriesOf(key.Span, document) : [];
+            foreach (var suspect in step.Suspects)
+                if (suspect.Value.Span.SequenceEqual(schema.EntryValueOf(key.Span))
+                    && !Contains(derived, suspect.Key.ToByteArray()))
+                    _changes.Remove(schema, suspect.Key.ToByteArray(), suspect.Value.Span);
+        }
     }
 
     private ReadOnlyMemory<byte>? Read(HostedRange range, ReadOnlySpan<byte> key)

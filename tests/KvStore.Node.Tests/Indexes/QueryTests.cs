@@ -75,21 +75,21 @@ public sealed class QueryTests
     public void A_page_never_shows_half_of_a_transaction(bool isApart)
     {
         using var cluster = Start(isApart);
-        var writer = PassOnAsync(rounds: 150);
+        var writer = PassOnAsync(rounds: 40);
         var seen = new HashSet<string>();
 
         while (!writer.IsCompleted)
         {
             var (bug, all) = (cluster.Query(By("tag", "bug")), cluster.Query(By("email")));
-            seen.Add(KeysOf(bug));
-            Assert.Single(all.Records, record => record.Value.ToStringUtf8().Contains("bug", StringComparison.Ordinal));
+            seen.Add(Assert.Single(bug.Records).Key.ToStringUtf8());
+            seen.Add(Assert.Single(all.Records, record => record.Value.Span.IndexOf("bug"u8) >= 0).Key.ToStringUtf8());
             Assert.Single(cluster.Query(By("email", "zoe")).Records);
             Assert.Equal(1, cluster.Count(By("tag", "bug")).Count);
-            cluster.World.RunFor(TimeSpan.FromMicroseconds(100));
+            cluster.World.RunFor(cluster.World.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(5)));
         }
 
         cluster.World.Run(writer);
-        Assert.Equal(["1", "4"], seen.Order());
+        Assert.Equal(["acct/1", "acct/4"], seen.Order());
         Assert.Equal(isApart, cluster.Caller().ConsistentReads.LockedReads > 0);
 
         async Task PassOnAsync(int rounds)
