@@ -12,7 +12,7 @@ internal sealed class IndexQueries(IndexOperations indexes, ConsistentReads read
     /// How often a read is repeated because of concurrent writes before it takes key locks. A count can be far more
     /// expensive to repeat than a page.
     /// </summary>
-    private const int PageChecksMax = 16, CountChecksMax = 3;
+    private const int PageChecksMax = 8, CountChecksMax = 3;
 
     public async Task<IndexPage> QueryAsync(IndexQuery query, MonotonicTime deadline)
     {

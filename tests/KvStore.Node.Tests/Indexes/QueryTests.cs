@@ -75,10 +75,10 @@ public sealed class QueryTests
     public void A_page_never_shows_half_of_a_transaction(bool isApart)
     {
         using var cluster = Start(isApart);
-        var writer = PassOnAsync(rounds: 40);
-        var seen = new HashSet<string>();
+        var (seen, isReading) = (new HashSet<string>(), true);
+        var writer = PassOnAsync();
 
-        while (!writer.IsCompleted)
+        for (var i = 0; i < (isApart ? 4 : 30); i++)
         {
             var (bug, all) = (cluster.Query(By("tag", "bug")), cluster.Query(By("email")));
             seen.Add(Assert.Single(bug.Records).Key.ToStringUtf8());
@@ -88,13 +88,14 @@ public sealed class QueryTests
             cluster.World.RunFor(cluster.World.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(5)));
         }
 
+        isReading = false;
         cluster.World.Run(writer);
         Assert.Equal(["acct/1", "acct/4"], seen.Order());
         Assert.Equal(isApart, cluster.Caller().ConsistentReads.LockedReads > 0);
 
-        async Task PassOnAsync(int rounds)
+        async Task PassOnAsync()
         {
-            for (var round = 0; round < rounds; round++)
+            for (var round = 0; isReading; round++)
             {
                 var (from, to) = round % 2 == 0 ? ("acct/1", "acct/4") : ("acct/4", "acct/1");
                 var exchange = Txn.Of(Txn.Put(from, User("max")), Txn.Put(to, User("zoe", "bug")));
