@@ -407,6 +407,7 @@ describe("a cluster with TLS", () => {
     try {
       await cluster.kvctl("issuer", "trust", "sso", "--url", issuer, "--audience", "urn:kvstore");
       await cluster.kvctl("issuer", "grant", "sso", "app", "--claim", "sub=shop", "--claim", "scope=read");
+      assert.match(await cluster.kvctl("issuer", "list"), /discovery\s+app\s+scope=read sub=shop/);
       await once(provider.close(), "close");
       provider = await startProvider("second");
       const token = await requestToken("urn:kvstore", "write read");
@@ -426,5 +427,16 @@ describe("a cluster with TLS", () => {
     } finally {
       provider.close();
     }
+  });
+
+  test("kvctl revokes a certificate", async () => {
+    const certificate = ".kvstore/certs/client-ann.crt";
+    await cluster.kvctl("cert", "create", "client", "ann", "--directory", ".kvstore/certs");
+    await cluster.kvctl("cert", "revoke", certificate);
+    assert.match(await cluster.kvctl("cert", "revocations"), /client\s+ann\s+[0-9a-f]{64}/);
+    await assert.rejects(cluster.kvctl("--cert", certificate, "get", "app/colour"),
+      { code: 8, stderr: /does not accept the client's certificate/ });
+    await cluster.kvctl("cert", "unrevoke", certificate);
+    assert.equal(await cluster.kvctl("--cert", certificate, "get", "app/colour"), "blue");
   });
 });

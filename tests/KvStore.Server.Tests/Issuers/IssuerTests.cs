@@ -23,9 +23,11 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
     public async Task Locks_watches_and_idempotency_keys_survive_the_renewal_of_a_token()
     {
         var issuer = await TrustAsync("renewed");
-        var (old, file) = (issuer.Sign("app"), cluster.Users.Authority.Write("token", ""));
-        await File.WriteAllTextAsync(file, $"{old}\n");
+        var old = issuer.Sign("app");
+        var file = cluster.Users.Authority.Write("token", $"{old}\n");
         var app = cluster.Users.Connect(null, options => options.TokenFile = file);
+        // This is how a pipe looks after its first read.
+        await File.WriteAllTextAsync(file, "");
         var user = (await app.Users.WhoAmIAsync())!;
         Assert.Equal(("renewed:app", "renewed"), (user.Name, user.Roles.Single()));
         await using var held =

@@ -11,16 +11,17 @@ internal sealed class TokenSource
     private static readonly TimeSpan UnknownExpiryInterval = TimeSpan.FromMinutes(1);
 
     private readonly KvClientOptions _options;
+    private volatile string? _lastRead;
 
-    private TokenSource(KvClientOptions options) => _options = options;
+    private TokenSource(KvClientOptions options)
+    {
+        _options = options;
+        if (options.TokenFile is { Length: > 0 } path) _ = Read(path);
+    }
 
     /// <summary>Returns null if the options have no token. A token file must be readable already.</summary>
     /// <exception cref="KvInvalidArgumentException">The token file cannot be used.</exception>
-    public static TokenSource? Open(KvClientOptions options)
-    {
-        if (options.TokenFile is { Length: > 0 } path) _ = Read(path);
-        return options.HasToken ? new TokenSource(options) : null;
-    }
+    public static TokenSource? Open(KvClientOptions options) => options.HasToken ? new TokenSource(options) : null;
 
     /// <summary>Returns the token, and the time for which it may be used without asking the source again.</summary>
     public async Task<(string Token, TimeSpan Use)> GetAsync(CancellationToken cancellationToken)
@@ -30,11 +31,13 @@ internal sealed class TokenSource
         return (token, (ExpiryOf(token) - _options.TimeProvider.GetUtcNow()) / 2 ?? UnknownExpiryInterval);
     }
 
-    private static string Read(string path)
+    private string Read(string path)
     {
         try
         {
-            return Checked(TextFile.Read(path, InputLimits.SecretBytesMax), $"The token file {path}");
+            // An empty file keeps the last token, because it is being rewritten, or is a pipe that was read already.
+            var text = TextFile.Read(path, InputLimits.SecretBytesMax);
+            return _lastRead = Checked(text.Length > 0 ? text : _lastRead, $"The token file {path}");
         }
         catch (TextInputException e)
         {
