@@ -85,7 +85,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         >= RefusalCode.RecordNotJson and <= RefusalCode.TooManyEntries => NodeErrorReason.NotIndexable,
         RefusalCode.IndexExists => NodeErrorReason.AlreadyExists,
         RefusalCode.IndexIsBeingDropped => NodeErrorReason.IndexNotReady,
-        // Every SDK deletes an interval in smaller pieces after this reason.
+        // From release 0.5.0 on, the .NET SDK deletes an interval in smaller pieces after this reason.
         RefusalCode.TooManyIndexChanges => NodeErrorReason.MemoryFull,
         _ => NodeErrorReason.Other,
     };

@@ -22,6 +22,8 @@ internal sealed class BalancePlanBuilder(ClusterSurvey survey, BalancingPolicy p
 
     public IReadOnlyList<PlannedStep> Steps => _steps;
 
+    public IndexMoves Indexes { get; } = new(survey);
+
     /// <summary>
     /// Whether the limit on concurrent hand-offs is reached. The limit is a quarter of the number of nodes, but at
     /// least two, which leaves capacity for clients.
@@ -84,8 +86,8 @@ internal sealed class BalancePlanBuilder(ClusterSurvey survey, BalancingPolicy p
         (RangePart Part, double Cost)? best = null;
         foreach (var part in parts)
         {
-            if ((part.IsSplit && !maySplit) || cost(part) is not { } own
-                || IndexMoves.IsTiedToRecords(survey.Map, part.Range))
+            if ((part.IsSplit && !maySplit) || Indexes.WithFollowers(part) is not { } whole
+                || cost(whole) is not { } own)
                 continue;
             if (!aborts.TryGetValue(part.Range.Id, out var failures))
                 aborts[part.Range.Id] = failures = survey.History.AbortsOf(part.Range.Id);

@@ -1,36 +1,62 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Indexes;
-using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Keeps an index in the group of its records for as long as those lie in one group, because a write is then one log
-/// command. Once the records span several groups, the index's ranges are balanced like any others.
+/// Keeps an index in the group of its records, because a write is then one log command. Once the index is large, or its
+/// records span several groups, its ranges are balanced like any others.
 /// </summary>
-internal static class IndexMoves
+internal sealed class IndexMoves(ClusterSurvey survey)
 {
-    /// <summary>Whether the range belongs to an index that the other goals must leave with its records.</summary>
-    public static bool IsTiedToRecords(ClusterMap map, RangeDescriptor range) =>
-        range.Keyspace.IsIndex && map.FindIndex(range.Keyspace) is { } index && GroupOfRecords(map, index) is not null;
+    /// <summary>The size up to which an index is tied to its records.</summary>
+    public const long TiedBytesMax = 1L << 30;
 
-    /// <summary>Makes the indexes follow their records.</summary>
-    public static void Plan(ClusterSurvey survey, BalancePlanBuilder draft)
+    private readonly List<(IndexDescriptor Index, GroupId Home, List<RangeLoadSnapshot> Ranges)> _tied =
+    [
+        .. from index in survey.Map.Indexes
+           let homes = survey.Map.Ranges.Where(range => range.Keyspace.Value == index.Definition.KeyspaceId
+               && range.Keys.Overlaps(index.Schema.Records)).Select(range => range.Group).Distinct().ToList()
+           let ranges = survey.Groups.SelectMany(each => each.Ranges)
+               .Where(range => range.Descriptor.Keyspace == index.Id).ToList()
+           where homes.Count == 1 && ranges.Sum(range => range.Bytes) <= TiedBytesMax
+           select (index, homes[0], ranges),
+    ];
+
+    /// <summary>
+    /// Returns a candidate for a move with the size and load of the indexes that would follow it, without which a move
+    /// could overshoot and be undone forever. Returns null for a range that may only follow its records.
+    /// </summary>
+    public RangePart? WithFollowers(RangePart part)
     {
-        foreach (var index in survey.Map.Indexes)
+        var keys = new KeyBounds(part.Part == HandOffPart.Upper ? part.SplitKey : part.Range.Start,
+            part.Part == HandOffPart.Lower ? part.SplitKey : part.Range.End);
+        foreach (var (index, _, ranges) in _tied)
         {
-            var home = GroupOfRecords(survey.Map, index);
-            if (survey.Groups.FirstOrDefault(group => group.Id == home) is not { } target) continue;
-            foreach (var source in survey.Groups.Where(group => group.Id != home))
-                if (!draft.IsFull && draft.IsFree(source) && draft.IsFree(target)
-                    && source.Ranges.FirstOrDefault(range => range.Descriptor.Keyspace == index.Id) is { } apart)
-                    draft.Add(new PlannedStep(BalanceGoal.Placement, apart.Descriptor, target.Id,
-                        $"range {apart.Descriptor.Id} of the index '{index.Definition.Name}' follows its records"));
+            if (index.Id == part.Range.Keyspace) return null;
+            if (index.Definition.KeyspaceId == part.Range.Keyspace.Value && keys.Covers(index.Schema.Records))
+                part = part with
+                {
+                    Bytes = part.Bytes + ranges.Sum(range => range.Bytes),
+                    Load = part.Load + ranges.Sum(range => range.Load),
+                };
         }
+        return part;
     }
 
-    private static GroupId? GroupOfRecords(ClusterMap map, IndexDescriptor index) => map.Ranges
-        .Where(range => range.Keyspace.Value == index.Definition.KeyspaceId)
-        .Where(range => range.Keys.Overlaps(index.Schema.Records))
-        .Select(range => range.Group).Distinct().ToList() is [var only] ? only : null;
+    /// <summary>Makes the indexes follow their records.</summary>
+    public void Plan(ClusterSurvey pool, BalancePlanBuilder draft)
+    {
+        foreach (var (index, home, ranges) in _tied)
+        {
+            foreach (var range in ranges.Select(range => range.Descriptor))
+                if (!draft.IsFull && range.Group != home && IsFree(range.Group) && IsFree(home))
+                    draft.Add(new PlannedStep(BalanceGoal.Placement, range, home,
+                        $"range {range.Id} of the index '{index.Definition.Name}' follows its records"));
+        }
+
+        bool IsFree(GroupId id) => pool.Groups.Any(group => group.Id == id && draft.IsFree(group));
+    }
 }

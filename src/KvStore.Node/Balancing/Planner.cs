@@ -16,7 +16,7 @@ internal static class Planner
         {
             foreach (var pool in survey.Pools.Where(IsSettled))
             {
-                IndexMoves.Plan(pool, draft);
+                draft.Indexes.Plan(pool, draft);
                 LoadMoves.Plan(pool, policy, draft);
                 SizeMoves.Plan(pool, policy, draft);
                 RangeMerges.Plan(pool, policy, draft);

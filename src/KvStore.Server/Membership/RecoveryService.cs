@@ -39,7 +39,8 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
     {
         var map = node.Map ?? throw Errors.ToRpc(
             new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet; retry shortly"));
-        var held = node.Status().Replicas.SelectMany(replica => replica.Owned?.All ?? []);
+        var held = node.Status().Replicas.SelectMany(replica => replica.Owned?.All ?? [])
+            .Where(range => !range.Descriptor.Keyspace.IsIndex);
         return Task.FromResult(
             new ListHeldRangesResponse { Ranges = { held.Select(range => Errors.ToProto(range.Descriptor, map)) } });
     }

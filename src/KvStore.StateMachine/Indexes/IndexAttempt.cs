@@ -110,7 +110,7 @@ internal sealed class IndexAttempt
     private void PlanCondition(int position, IndexCondition condition)
     {
         var keys = new KeyBounds(condition.Start.Memory, condition.End.Memory);
-        if (FindMaintained(condition.IndexId) is { } index
+        if (_map.FindIndex(new KeyspaceId(condition.IndexId)) is { IsMaintained: true } index
             && IndexConditions.Fits(_plan.Transaction.Compares[position], index.Schema, _plan.FirstRange.Keyspace)
             && _map.Resolve(index.Id, keys.Start.Span) is { } range && range.Keys.Covers(keys))
             PartOf(index, range).Add(range, position, keys, condition.Revision);

@@ -52,6 +52,19 @@ public sealed class IndexCatalogTests
             Apply(new() { SetIndexProgress = new() { IndexId = index, Phase = IndexPhase.Ready } });
     }
 
+    [Theory]
+    [InlineData(8, 256, 256, null)]
+    [InlineData(9, 256, 256, nameof(RefusalCode.InvalidFieldCount))]
+    [InlineData(8, 257, 256, nameof(RefusalCode.IndexPrefixTooLong))]
+    [InlineData(8, 256, 257, nameof(RefusalCode.InvalidPointer))]
+    public void A_definition_is_limited(int fields, int prefix, int pointerBytes, string? refusal)
+    {
+        var field = new IndexField { Pointer = new string('/', pointerBytes) };
+        var definition = Index("x", [.. Enumerable.Repeat(field, fields)]);
+        definition.Prefix = Bytes(new string('p', prefix));
+        Assert.Equal(refusal, Create(definition).Refusal?.Code.ToString());
+    }
+
     [Fact]
     public void The_indexes_of_a_key_and_of_the_cluster_are_limited()
     {

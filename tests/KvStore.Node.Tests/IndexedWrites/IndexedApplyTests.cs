@@ -102,18 +102,6 @@ public sealed class IndexedApplyTests : IDisposable
     }
 
     [Fact]
-    public void A_deletion_of_too_many_entries_is_refused_so_that_an_sdk_divides_it()
-    {
-        Maintain(epoch: 1, ByTag);
-        var record = User("a", Enumerable.Range(0, 60).Select(i => $"{i}".PadLeft(1000, '0')));
-        for (var i = 10; i < 70; i++) _group.Apply(Put($"acct/{i}", record));
-        var refused = ErrorOf(_group.Apply(Txn.Command(Txn.Of(Txn.DeleteInterval("acct/", "acct0")))));
-        Assert.Equal((NodeErrorReason.MemoryFull, true, 3600), (refused.Reason, refused.NeedsSmallerRequest, Entries));
-        _group.Apply(Txn.Command(Txn.Of(Txn.DeleteInterval("acct/", "acct/40")))).Response();
-        Assert.Equal(1800, Entries);
-    }
-
-    [Fact]
     public void An_expired_record_is_left_to_the_leader_only_while_it_is_indexed()
     {
         Maintain(epoch: 1, ByEmail);

@@ -66,6 +66,7 @@ public sealed class IndexedWriteTests
         Assert.Equal([false, false, false, true, false, true, false], results.Select(result => result.Flag));
         Assert.Equal(NodeErrorReason.NotIndexable, ErrorOf(results[^1]).Reason);
         Assert.Equal("ann=1 q=l0 v=6", cluster.AssertExact());
+        Assert.Equal(isApart, cluster.World.Map.Resolve(cluster.Tag, default)!.Group != cluster.Records.Group);
     }
 
     [Fact]
@@ -168,6 +169,23 @@ public sealed class IndexedWriteTests
 
         TransactionResponse Insert(string key, string value) =>
             cluster.Send(Txn.Command(Txn.If(condition, [Txn.Put(key, value)], [Txn.Get("acct/1")]))).Response();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_deletion_of_too_many_entries_is_refused_so_that_an_sdk_divides_it(bool isApart)
+    {
+        using var cluster = new IndexedCluster(seed: 8, isApart);
+        var (lease, tags) = (GrantLease(cluster), Enumerable.Range(0, 32).Select(i => $"{i}".PadLeft(2000, '0')));
+        cluster.SendAll([.. Enumerable.Range(10, 50).Select(i => PutWith($"acct/{i}", User($"{i}", tags), 0, lease))]);
+        var refused = ErrorOf(cluster.Send(Transact(Txn.DeleteInterval("acct/", "acct0"))));
+        Assert.Equal((NodeErrorReason.MemoryFull, true), (refused.Reason, refused.NeedsSmallerRequest));
+
+        // The leader divides its own deletions too.
+        cluster.Call(cluster.OtherGroup("acct/"), new() { RevokeLease = new() { Lease = lease } });
+        cluster.World.RunUntil(() => cluster.Machine(cluster.Records.Group).Leases.Count == 0, MovingCluster.Enough);
+        Assert.Empty(cluster.AssertExact());
     }
 
     [Fact]

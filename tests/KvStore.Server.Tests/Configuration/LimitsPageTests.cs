@@ -6,6 +6,7 @@ using KvStore.Server.Http.Json;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Sessions;
@@ -17,6 +18,7 @@ namespace KvStore.Server.Tests.Configuration;
 public sealed class LimitsPageTests
 {
     private const string Invalid = "The request fails with `INVALID_ARGUMENT`.";
+    private const string Precondition = "The request fails with `FAILED_PRECONDITION`.";
     private const string Exhausted = "The request fails with `RESOURCE_EXHAUSTED`.";
 
     private static readonly string Page = Path.Combine(TestPaths.Root, "docs", "reference", "limits.md");
@@ -58,12 +60,20 @@ public sealed class LimitsPageTests
             + $"{Count(TransactionLimits.EtcdKeysVisitedMax)} in an etcd keyspace", Invalid);
         yield return ("Nesting depth of transactions",
             $"{TransactionLimits.DepthMax} levels, or {TransactionLimits.EtcdDepthMax} in an etcd keyspace", Invalid);
-        yield return ("JSON document or patch of an update", "1 MiB and 64 levels",
-            "The request fails with `FAILED_PRECONDITION`.");
+        yield return ("JSON document or patch of an update", "1 MiB and 64 levels", Precondition);
         yield return ("Operations of a JSON Patch", "1,000", Invalid);
         yield return ("Bytes that a transaction's updates process",
-            "16 MiB, counting numbered keys, and a document once plus once per operation",
-            "The request fails with `FAILED_PRECONDITION`.");
+            "16 MiB, counting numbered keys, and a document once plus once per operation", Precondition);
+        yield return ("Indexes", $"{IndexLimits.PerClusterMax} per cluster, and {IndexLimits.PerPrefixMax} on one key",
+            Precondition);
+        yield return ("Definition of an index",
+            $"{IndexLimits.FieldsMax} fields, and {IndexLimits.PrefixBytesMax} bytes per prefix or pointer", Invalid);
+        yield return ("Indexed record", $"1 MiB of JSON. In each index, {Count(IndexLimits.EntriesPerRecordMax)} "
+            + $"entries and {Size(IndexLimits.EntryBytesPerRecordMax)}, and {Count(IndexLimits.EntryBytesMax)} bytes "
+            + "per entry, which includes the record's key", Precondition);
+        yield return ("Index entries that one write changes",
+            $"{Size(IndexLimits.ChangedBytesMax)}, for {Size(IndexLimits.ExaminedBytesMax)} of records",
+            "The request fails with `INVALID_ARGUMENT`. The .NET SDK deletes an interval in steps.");
         yield return ("History retention",
             $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and at most "
             + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`), "
