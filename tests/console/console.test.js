@@ -287,8 +287,11 @@ describe("a cluster without users", () => {
 
   test("indexes are listed with their states, and a build with its progress", async () => {
     await cluster.import([["people/ann", '{"email": "a@example.com"}'], ["people/bob", '{"email": "a@example.com"}']]);
-    await cluster.kvctl("index", "create", "people/", "all", "--field", "/email", "--lowercase");
-    await cluster.kvctl("index", "create", "people/", "one", "--field", "/email", "--unique", "--no-wait");
+    for (const [name, unique] of Object.entries({ all: false, one: true })) {
+      const body = JSON.stringify({ fields: [{ pointer: "/email", lowercase: !unique }], unique });
+      const url = `http://127.0.0.1:7101/v1/keyspaces/default/indexes/${name}?prefix=people/&waitMs=0`;
+      assert.equal((await fetch(url, { method: "PUT", body })).status, 200);
+    }
     const page = await cluster.open("indexes");
     await page.getByRole("row", { name: "default people/ all /email (lowercase text) no ready" }).waitFor();
     await page.getByRole("row", { name: /one \/email \(text\) yes failed .*people\/bob/ }).waitFor();

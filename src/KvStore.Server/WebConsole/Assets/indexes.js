@@ -30,7 +30,7 @@ const describe = ({ pointer, type, lowercase, each }) =>
 
 /** @param {IndexInfo} index */
 function progressOf({ state, recordsIndexed, recordsEstimate, failure }) {
-  if (failure !== null) return h("span", "message", visible(failure));
+  if (failure !== null) return h("p", "message narrow", visible(failure));
   if (state !== "Building") return "–";
   return h("label", "activity", `${count(recordsIndexed)}${recordsEstimate ? ` of about ${count(recordsEstimate)}` : ""} records`,
     h("progress", recordsEstimate ? { value: recordsIndexed / recordsEstimate } : {}));
