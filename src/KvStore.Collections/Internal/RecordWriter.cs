@@ -74,14 +74,13 @@ internal sealed class RecordWriter<T>(IKvOperations keys, Schema<T> schema) wher
             var stored = await transaction.GetAsync(key, cancellationToken).ConfigureAwait(false);
             if (stored is not null && record is not null && existing == ExistingRecord.Refuse)
                 throw schema.DuplicateKey(schema.PrimaryKeyOf(record));
-            var old = stored is { } entry ? new Lazy<T>(() => schema.Deserialize(entry)) : null;
             List<KvBytes> oldEntries = [], newEntries = [];
             foreach (var index in indexes)
             {
                 var added = schema.EntryOf(index, key, record);
                 var isBuilding = schema.StateOf(index, catalog) == IndexState.Building;
                 var removed =
-                    old is null ? [] : await OldEntriesAsync(index, isBuilding, old, added).ConfigureAwait(false);
+                    stored is { } old ? await OldEntriesAsync(index, isBuilding, old, added).ConfigureAwait(false) : [];
                 oldEntries.AddRange(removed.Where(before => before != added));
                 if (added is not { } after || removed.Contains(after)) continue;
                 if (index.IsUnique && await OwnerAsync(after).ConfigureAwait(false) is { } owner && owner != key)
@@ -103,11 +102,11 @@ internal sealed class RecordWriter<T>(IKvOperations keys, Schema<T> schema) wher
 
         // Returns the entries of the old record. While the index is being built, the record's entry may belong to
         // another record with the same unique value.
-        async Task<List<KvBytes>> OldEntriesAsync(KvIndex<T> index, bool isBuilding, Lazy<T> old, KvBytes? added)
+        async Task<List<KvBytes>> OldEntriesAsync(KvIndex<T> index, bool isBuilding, KvEntry old, KvBytes? added)
         {
             try
             {
-                if (schema.EntryOf(index, key, old.Value) is not { } entry) return [];
+                if (schema.EntryOf(index, key, schema.Deserialize(old)) is not { } entry) return [];
                 if (entry == added || !(isBuilding || index.IsUnique)) return [entry];
                 return await OwnerAsync(entry).ConfigureAwait(false) == key ? [entry] : [];
             }
