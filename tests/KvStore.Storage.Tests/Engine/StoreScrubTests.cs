@@ -43,6 +43,21 @@ public sealed class StoreScrubTests : IDisposable
         Assert.Throws<StoreCorruptException>(_twins.Open);
     }
 
+    /// <summary>In an encrypted file, a flipped bit changes a whole block. Each mask sets other flags.</summary>
+    [Theory, InlineData(0x51), InlineData(0x52)]
+    public void A_garbled_block_with_the_header_and_the_incarnation_of_a_record_is_found(byte mask)
+    {
+        using (var store = TwoVersions())
+        {
+            Put(store.Ranges.Single(), "k", "3", 3);
+            Checkpoint(store, "next");
+            for (var i = 0; i < 16; i++) _twins.FileSystem.Flip(Log, SecondRecord + 88 + i, mask);
+            Assert.Throws<CorruptFileException>(() => store.RecordScrub!.VerifyAll());
+        }
+
+        Assert.Throws<StoreCorruptException>(_twins.Open);
+    }
+
     [Theory, InlineData(0), InlineData(100), InlineData(4096)]
     public void A_log_that_is_truncated_or_zeroed_is_found(int zeros)
     {

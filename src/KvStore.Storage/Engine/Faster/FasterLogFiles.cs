@@ -108,14 +108,16 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
         var mark = (header & ValidBit) == 0 ? RecordHeaderState.Abandoned
             : (header & SealedBit) != 0 ? RecordHeaderState.Replaced : RecordHeaderState.Current;
         var isSkipped = mark != RecordHeaderState.Current;
-        var previous = (long)(header & PreviousAddressMask);
-        if (!isSkipped && ((header & TombstoneBit) != 0 || previous >= address))
-            throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
         // Verify the checksum even in memory if the header marks the record as skipped, because a write that FASTER
         // abandoned may be incomplete.
-        if (StoredRecord.TryView(value, out var record)
-            && ((source == Source.Memory && !isSkipped) || StoredRecord.IsIntact(value, id)))
-            visit?.Invoke(address, id, record, mark);
+        var isIntact = StoredRecord.TryView(value, out var record)
+            && ((source == Source.Memory && !isSkipped) || StoredRecord.IsIntact(value, id));
+        // In an encrypted file, one flipped bit can both mark a record as skipped and change its range incarnation, so
+        // that it seems unneeded. Only the previous address, which is then random too, reveals this.
+        var pointsForward = (long)(header & PreviousAddressMask) >= address;
+        if (isSkipped ? isIntact && pointsForward : pointsForward || (header & TombstoneBit) != 0)
+            throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
+        if (isIntact) visit?.Invoke(address, id, record, mark);
         else if (!isSkipped) throw Corrupt(address, $"the record of revision {id.Revision} fails its checksum");
         return (ValueAt + length + WordBytes - 1) & -WordBytes;
     }

@@ -168,8 +168,12 @@ internal sealed class FasterRecordStore : IRecordStore
         // Scanning up to the tail is safe only because nothing is being appended yet.
         var (next, tail) = (Math.Max(_index.TailStart, _store.Log.BeginAddress), _store.Log.TailAddress);
         using var records = _store.Log.Scan(next, tail);
-        for (; records.GetNext(out _); _recordCount++, next = records.NextAddress)
+        for (; records.GetNext(out var header); _recordCount++, next = records.NextAddress)
         {
+            // A garbled header also means a garbled range incarnation, which would make the record seem unneeded.
+            if (header.PreviousAddress >= records.CurrentAddress)
+                throw new StoreCorruptException(_directory,
+                    $"the header of the record at log address {records.CurrentAddress} is invalid");
             if (next < records.CurrentAddress) _files.CollectSkipped(next, records.CurrentAddress, _skipped);
             var id = records.GetKey();
             onRecord(id, RecordHead.Of(StoredRecord.Parse(FasterFunctions.Bytes(ref records.GetValue()), id)));
