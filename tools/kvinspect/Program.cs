@@ -7,10 +7,16 @@ if (options is null) return exitCode;
 IFileSystem files = FileSystems.ForThisPlatform();
 try
 {
-    string dataDirectory = Path.GetFullPath(Path.Combine(options.Directory, ".."));
     MasterKey[] keys = options.KeyFile is { } file ? [MasterKey.ReadFile(file, file)] : [];
-    if (EncryptedFileSystem.IsEncrypted(files, dataDirectory))
-        files = EncryptedFileSystem.OpenUnchanged(files, dataDirectory, keys);
+    if (files.DirectoryExists(options.Directory)
+        && files.List(options.Directory).Any(name => DataKey.Split(name).Suffix != ""))
+    {
+        var log = new DirectoryInfo(options.Directory);
+        files = log is { Name: "wal", Parent: { } parent }
+            ? EncryptedFileSystem.OpenUnchanged(files, parent.FullName, keys)
+            : throw new EncryptionKeyException(
+                $"{options.Directory} is encrypted, so it must be named 'wal' and have the node's KEYRING beside it");
+    }
 }
 catch (Exception unusable) when (unusable is EncryptionKeyException or IOException)
 {

@@ -30,16 +30,7 @@ internal sealed class NodeEncryption(EncryptedDirectory directory, KvStoreServer
     public static NodeEncryption? Open(KvStoreServerOptions options, IFileSystem disk, ILogger logger,
         Action<string, Exception> fail, CancellationToken cancellationToken)
     {
-        MasterKey? key;
-        try
-        {
-            key = Keys("EncryptionKey", options.EncryptionKeyFile, options.EncryptionKeyCommand).SingleOrDefault();
-        }
-        catch (EncryptionKeyException unusable)
-        {
-            throw new NodeStartException(unusable.Message, unusable);
-        }
-
+        var key = Keys("EncryptionKey", options.EncryptionKeyFile, options.EncryptionKeyCommand).SingleOrDefault();
         var previous =
             Keys("EncryptionPreviousKey", options.EncryptionPreviousKeyFile, options.EncryptionPreviousKeyCommand);
         if (EncryptedDirectory.Open(disk, options.DataDirectory, key, previous, RandomNumberGenerator.GetBytes)
@@ -52,11 +43,21 @@ internal sealed class NodeEncryption(EncryptedDirectory directory, KvStoreServer
 
         IEnumerable<MasterKey> Keys(string setting, string file, string command)
         {
-            if (file.Length > 0)
-                yield return MasterKey.ReadFile(HomeDirectory.Expand($"{setting}File", file), $"{setting}File {file}");
-            if (command.Length > 0)
-                yield return KeyCommand.RunAsync(command, $"{setting}Command", cancellationToken).GetAwaiter()
-                    .GetResult();
+            if (file.Length == 0 && command.Length == 0) yield break;
+            MasterKey loaded;
+            try
+            {
+                loaded = file.Length > 0
+                    ? MasterKey.ReadFile(HomeDirectory.Expand($"{setting}File", file), $"{setting}File {file}")
+                    : KeyCommand.RunAsync(command, $"{setting}Command", cancellationToken).GetAwaiter().GetResult();
+            }
+            catch (EncryptionKeyException unusable)
+            {
+                throw new NodeStartException(unusable.Message + DescribeNeededKey(disk, options.DataDirectory),
+                    unusable);
+            }
+
+            yield return loaded;
         }
     }
 
@@ -83,6 +84,19 @@ internal sealed class NodeEncryption(EncryptedDirectory directory, KvStoreServer
         lock (_lock) _closing.Cancel();
         _rewrite?.Wait();
         directory.Dispose();
+    }
+
+    private static string DescribeNeededKey(IFileSystem disk, string path)
+    {
+        try
+        {
+            return EncryptedFileSystem.MasterKeyIdOf(disk, path) is { } id
+                ? $"; the data directory {path} is unchanged, and is encrypted with the key {id}" : "";
+        }
+        catch (IOException unreadable)
+        {
+            return $"; the data directory {path} cannot be used either: {unreadable.Message}";
+        }
     }
 
     private static EncryptionStatus ToProto(EncryptionState state) => new()

@@ -21,7 +21,7 @@ internal sealed class DirectoryScan
                 if (name.EndsWith(StoredFiles.NewSuffix, StringComparison.Ordinal)
                     || name.EndsWith(StoredFiles.CopySuffix, StringComparison.Ordinal))
                     leftovers.Add(files.PathOf(stored));
-                else if (keyring.Find(suffix) is not { } key) throw UnknownKey(files.PathOf(stored), files.Directory);
+                else if (keyring.Find(suffix) is not { } key) throw UnknownKey(files.PathOf(stored), suffix);
                 else if (Keys.TryAdd(name, key)) continue;
                 else if (Keys[name] == keyring.Current) leftovers.Add(files.PathOf(stored));
                 else throw new IOException($"{files.PathOf(name)} is stored with two keys; remove the foreign file");
@@ -33,9 +33,6 @@ internal sealed class DirectoryScan
 
     /// <summary>The key of each file, by name.</summary>
     public Dictionary<string, DataKey> Keys { get; } = [];
-
-    public static EncryptionKeyException UnknownKey(string path, string directory) =>
-        new($"the key of {path} is not in {directory}/{Keyring.FileName}, which is missing or belongs to other data");
 
     /// <summary>
     /// Deletes the leftovers, and makes all names durable. This must precede a change of the current key, because that
@@ -50,4 +47,8 @@ internal sealed class DirectoryScan
             if (paths.Count > 0) _files.Disk.SyncDirectory(directory);
         }
     }
+
+    private EncryptionKeyException UnknownKey(string path, string suffix) => new(suffix == ""
+        ? $"{path} is not encrypted, so it does not belong to this data directory; move it elsewhere"
+        : $"the key of {path} is not in {_files.PathOf(Keyring.FileName)}, which is missing or belongs to other data");
 }

@@ -26,11 +26,11 @@ public sealed class EncryptedFileSystem : IFileSystem
     private readonly Lock _naming = new();
     private volatile Keyring _keyring;
 
-    private EncryptedFileSystem(StoredFiles files, Keyring keyring, DirectoryScan? scan, Func<int, byte[]> randomBytes)
+    private EncryptedFileSystem(StoredFiles files, Keyring keyring, DirectoryScan scan, Func<int, byte[]> randomBytes)
     {
         (_files, _disk, _keyring, _current, _randomBytes) = (files, files.Disk, keyring, keyring.Current, randomBytes);
         KeyringScrub = new CheckpointScrub(VerifyKeyring, () => this, static () => false);
-        foreach (var (name, key) in scan?.Keys ?? [])
+        foreach (var (name, key) in scan.Keys)
         {
             if (key == _current) continue;
             using var file = files.Open(name, key, FileOpen.ReadOnly);
@@ -56,6 +56,9 @@ public sealed class EncryptedFileSystem : IFileSystem
         && disk.List(directory).Any(entry => entry == Keyring.FileName
             || DataKey.Split(entry) is (StoredFiles.Identity, not ""));
 
+    /// <summary>Returns the id of the master key that the directory needs, or null if it has no keyring.</summary>
+    public static string? MasterKeyIdOf(IFileSystem disk, string directory) => Keyring.ReadMasterId(disk, directory);
+
     /// <summary>
     /// Opens a directory and switches it to the given key. The caller has synced the directory, and holds its lock for
     /// as long as it uses the result.
@@ -68,10 +71,11 @@ public sealed class EncryptedFileSystem : IFileSystem
         IEnumerable<MasterKey> previous, Func<int, byte[]> randomBytes)
     {
         var files = new StoredFiles(disk, directory);
-        var found = ReadKeyring(files, key is null ? previous : previous.Prepend(key));
+        var found = Keyring.Read(disk, directory, key is null ? previous : previous.Prepend(key));
         var keyring = found.For(key, randomBytes);
-        if (keyring.Earlier.Count == 0) return new EncryptedFileSystem(files, keyring, scan: null, randomBytes);
+        // Without the scan, a file with an unknown key would look as if it were missing.
         var scan = new DirectoryScan(files, found);
+        if (keyring.Earlier.Count == 0) return new EncryptedFileSystem(files, keyring, scan, randomBytes);
         scan.CleanUp();
         if (keyring != found) keyring.Write(disk, directory, randomBytes);
         var opened = new EncryptedFileSystem(files, keyring, scan, randomBytes);
@@ -86,7 +90,7 @@ public sealed class EncryptedFileSystem : IFileSystem
     public static IFileSystem OpenUnchanged(IFileSystem disk, string directory, IEnumerable<MasterKey> keys)
     {
         var files = new StoredFiles(disk, directory);
-        var keyring = ReadKeyring(files, keys);
+        var keyring = Keyring.Read(disk, directory, keys);
         return new EncryptedFileSystem(files, keyring, new DirectoryScan(files, keyring),
             static _ => throw new InvalidOperationException("the keyring must stay unchanged"));
     }
@@ -170,15 +174,6 @@ public sealed class EncryptedFileSystem : IFileSystem
 
     /// <summary>Grants the directory's lock at once, because the owner of this file system holds it.</summary>
     public IDisposable? TryLock(string path) => path == _files.PathOf("LOCK") ? Stream.Null : _disk.TryLock(path);
-
-    private static Keyring ReadKeyring(StoredFiles files, IEnumerable<MasterKey> keys)
-    {
-        var keyring = Keyring.Read(files.Disk, files.Directory, keys);
-        foreach (var entry in files.Disk.List(files.Directory))
-            if (DataKey.Split(entry) is (StoredFiles.Identity, var suffix) && keyring.Find(suffix) is null)
-                throw DirectoryScan.UnknownKey(files.PathOf(entry), files.Directory);
-        return keyring;
-    }
 
     private IEnumerable<int> Rewrite(OutdatedFile file, long reserveBytes, int pieceBytes)
     {

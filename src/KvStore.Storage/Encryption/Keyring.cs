@@ -37,12 +37,9 @@ internal sealed record Keyring(MasterKey? Master, DataKey Current, IReadOnlyList
     /// <exception cref="IOException">The file is corrupt or unreadable.</exception>
     public static Keyring Read(IFileSystem files, string directory, IEnumerable<MasterKey> candidates)
     {
-        if (!files.FileExists($"{directory}/{FileName}")) return None;
-        var content = ChecksummedFile.Verify(files, $"{directory}/{FileName}");
+        if (ReadContent(files, directory) is not { } content) return None;
+        var master = Choose(MasterIdOf(content), candidates, directory);
         var keyBytes = content.Length - KeysAt - MasterKey.TagBytes;
-        if (keyBytes <= 0 || keyBytes % DataKey.Bytes != 0 || content[0] != Version)
-            throw new IOException($"{directory}/{FileName} has a format that this release does not know");
-        var master = Choose(Convert.ToHexStringLower(content, 1, MasterKey.IdBytes), candidates, directory);
         var secrets = new byte[keyBytes];
         using var cipher = master.CreateCipher();
         try
@@ -59,6 +56,10 @@ internal sealed record Keyring(MasterKey? Master, DataKey Current, IReadOnlyList
             .Select(secret => secret.AsSpan().ContainsAnyExcept((byte)0) ? new DataKey(secret) : DataKey.Plaintext)];
         return new Keyring(master, keys[0], keys[1..]);
     }
+
+    /// <summary>Returns null if the directory has no KEYRING.</summary>
+    public static string? ReadMasterId(IFileSystem files, string directory) =>
+        ReadContent(files, directory) is { } content ? MasterIdOf(content) : null;
 
     /// <summary>Replaces or deletes the file durably.</summary>
     public void Write(IFileSystem files, string directory, Func<int, byte[]> randomBytes)
@@ -78,6 +79,17 @@ internal sealed record Keyring(MasterKey? Master, DataKey Current, IReadOnlyList
         cipher.Encrypt(nonce, secrets, wrapped, tag, header);
         ChecksummedFile.Write(files, directory, FileName, [.. header, .. nonce, .. wrapped, .. tag]);
     }
+
+    private static byte[]? ReadContent(IFileSystem files, string directory)
+    {
+        if (!files.FileExists($"{directory}/{FileName}")) return null;
+        var content = ChecksummedFile.Verify(files, $"{directory}/{FileName}");
+        var keyBytes = content.Length - KeysAt - MasterKey.TagBytes;
+        return keyBytes > 0 && keyBytes % DataKey.Bytes == 0 && content[0] == Version ? content
+            : throw new IOException($"{directory}/{FileName} has a format that this release does not know");
+    }
+
+    private static string MasterIdOf(byte[] content) => Convert.ToHexStringLower(content, 1, MasterKey.IdBytes);
 
     private static MasterKey Choose(string id, IEnumerable<MasterKey> candidates, string directory)
     {

@@ -75,9 +75,11 @@ internal sealed class OutdatedFile(StoredFiles files, string name, DataKey key, 
         lock (Writing)
         {
             ThrowIfFailed();
-            files.Disk.Rename(source, files.PathOf(name, current));
+            var isRenamed = false;
             try
             {
+                files.Disk.Rename(source, files.PathOf(name, current));
+                isRenamed = true;
                 files.Disk.SyncDirectory(files.ParentOf(name));
                 // After an ordinary rename, open handles keep the replaced content. Only a rewrite moves them.
                 if (Rewrite is not null)
@@ -87,7 +89,8 @@ internal sealed class OutdatedFile(StoredFiles files, string name, DataKey key, 
                 files.Disk.SyncDirectory(files.ParentOf(name));
                 (Rewrite, _isGone) = (null, true);
             }
-            catch (IOException failure)
+            // A rename that reports an I/O error may still take effect, and the copy would then hide later writes.
+            catch (IOException failure) when (isRenamed || failure is not DiskFullException)
             {
                 _failure = failure;
                 ThrowIfFailed();

@@ -29,6 +29,8 @@ public sealed class KeySettingTests : IAsyncLifetime
         Assert.Contains($"with the key {IdOf(OldKey)}, but no key was given", await RefusalAsync(plain));
         Assert.Contains($"with the key {IdOf(OldKey)}, but the given key is {IdOf(NewKey)}",
             await RefusalAsync(plain with { EncryptionKeyCommand = Printing(NewKey) }));
+        Assert.Contains(IdOf(OldKey), await RefusalAsync(plain with { EncryptionKeyFile = "/no/such/key" }));
+        Assert.Contains(IdOf(OldKey), await RefusalAsync(plain with { EncryptionPreviousKeyCommand = "exit 1" }));
         Assert.Equal(files, DescribeFiles());
 
         await RestartAsync(Printing(NewKey), previous: Printing(OldKey), IdOf(NewKey));

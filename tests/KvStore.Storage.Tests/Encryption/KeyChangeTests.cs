@@ -130,6 +130,39 @@ public sealed class KeyChangeTests
             () => EncryptedFileSystem.Open(disk, Data, key, [], _random.Bytes)).Message;
     }
 
+    [Theory, InlineData(0), InlineData(1)]
+    public void A_file_from_before_a_key_change_is_refused_instead_of_appearing_to_be_missing(int from)
+    {
+        var disk = NewDisk();
+        Start(disk, Settings[from], _random).Overwrite($"{Group}/file", [1]);
+        var path = StoredPaths(disk, Group).Single();
+        var stored = disk.ReadAll(path);
+        _ = Start(disk, Second, _random).RewriteOutdated(reserveBytes: 0).Count();
+        disk.DeleteFile(StoredPaths(disk, Group).Single());
+        disk.Overwrite(path, stored);
+
+        Assert.Contains(path, Assert.Throws<EncryptionKeyException>(() => Start(disk, Second, _random)).Message);
+    }
+
+    [Fact]
+    public void A_rename_that_takes_effect_but_reports_an_error_stops_writes_to_the_old_file()
+    {
+        var (disk, path) = (NewDisk(), $"{Group}/file");
+        Start(disk, First, _random).Overwrite(path, [1]);
+        var files = Start(disk, key: null, _random);
+        using var open = files.Open(path, FileOpen.OpenExisting);
+        disk.BeforeOperation = operation =>
+        {
+            if (operation.Kind != FileOperationKind.Rename) return;
+            disk.BeforeOperation = null;
+            disk.Rename(path + StoredFiles.CopySuffix, path);
+            throw new IOException("input/output error");
+        };
+
+        Assert.Throws<ReplacementFailedException>(() => files.RewriteOutdated(reserveBytes: 0).Count());
+        Assert.Throws<ReplacementFailedException>(() => open.WriteAt([2], 0));
+    }
+
     private bool TryChangeKey(MemoryFileSystem disk, MasterKey? key, Workload workload)
     {
         try
