@@ -34,7 +34,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     public async Task UninstallAsync()
     {
         await InstalledRelease.FollowAsync("Uninstall");
-        Check.Equal("", await release.NamesAsync("secrets"), "the remaining secrets");
+        Check.Equal("master-key", await release.NamesAsync("secrets"), "the remaining secrets");
         Check.Equal("kvstore-backup", await release.NamesAsync("persistentvolumeclaims"), "the remaining volumes");
     }
 
@@ -56,16 +56,19 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     {
         var (token, replicas) = (await TokenAsync(), await ReplicasAsync());
         kubelet.TakeFewestReady();
-        // The rotation needs further values, and the same restart also serves the section on service accounts.
+        await Shell.RunAsync("kubectl create secret generic master-key --from-literal=key=$(openssl rand -base64 32)");
+        // The rotation needs further values, and the same restart also enables encryption and service accounts.
         var accounts = InstalledRelease.CommandsOf("Sign in with service accounts");
         await Shell.RunAsync($"kubectl create namespace shop; {InstalledRelease.CommandsOf("Upgrade").Single()} "
-            + $"{RotationCheck.Values} --set 'tls.clients={{shop/app}}'"
+            + $"{RotationCheck.Values} --set encryption.keySecret=master-key --set 'tls.clients={{shop/app}}'"
             + accounts[0].Replace(InstalledRelease.Upgrade, ""));
         await Shell.RunAsync(accounts[1]);
         await CheckDeliveryAsync();
         Check.Equal((6, 2), (NodeStarts, kubelet.TakeFewestReady()), "the started pods and the fewest ready ones");
         Check.Equal("2h", await Shell.RunAsync("kubectl exec kvstore-1-0 -- printenv KVSTORE_HistorySecondsKept"),
             "the new setting");
+        Check.Equal("/data/KEYRING", await Shell.RunAsync("kubectl exec kvstore-1-0 -- ls /data/KEYRING"),
+            "the keyring of an encrypted node");
         Check.Equal(token, await TokenAsync(), "the token");
         Check.That(replicas.SequenceEqual(await ReplicasAsync()), "A restart has moved replicas.");
 

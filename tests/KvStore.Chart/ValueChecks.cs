@@ -24,7 +24,8 @@ internal static class ValueChecks
             + "backup.podAnnotations.a=b,jobs.tolerations[0].operator=Exists,serviceAccounts.namespaces={values}",
         "topology.zoneLabel=,topology.regionLabel=,topology.onePerMachine=false,networkPolicy.enabled=false,"
             + "tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca,backup.location=s3://bucket/kv,"
-            + "backup.environmentSecret=s3,backup.keySecret=key,backup.caSecret=ca",
+            + "backup.environmentSecret=s3,backup.keySecret=key,backup.caSecret=ca,"
+            + "encryption.keySecret=new,encryption.previousKeySecret=old",
     ];
 
     public static async Task RunAsync()

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using KvStore.Client;
+using KvStore.Client.Indexes;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
@@ -15,11 +16,17 @@ public sealed partial class MarkerTests : IDisposable
     /// <summary>These keys fill one file of the record log, and exceed the memory of the key index.</summary>
     private const int BulkKeys = 34_000, BulkValueBytes = 2000;
 
+    /// <summary>An index entry stores a text with 1 added to each byte.</summary>
+    private const string IndexedField = "marked-field", IndexEntry = "nbslfe.gjfme";
+
     private static readonly string[] Apis = ["session", "unary", "load", "http", "etcd", "gateway"];
 
     /// <summary>The last three begin a password hash, a compressed log file and a line of the journal.</summary>
     private static readonly string[] Markers =
-        [.. Apis.SelectMany(api => (string[])[KeyOf(api), ValueOf(api)]), "$2a$04$", "KVZLOG01", "{\"kind\":"];
+    [
+        .. Apis.SelectMany(api => (string[])[KeyOf(api), ValueOf(api)]), IndexEntry,
+        "$2a$04$", "KVZLOG01", "{\"kind\":",
+    ];
 
     private readonly string _keyFile = Path.GetTempFileName();
 
@@ -91,6 +98,8 @@ public sealed partial class MarkerTests : IDisposable
         await SendAsync(HttpMethod.Post, "v3/kv/put",
             $$"""{"key":"{{Base64(KeyOf("gateway"))}}","value":"{{Base64(ValueOf("gateway"))}}"}""");
         await SendAsync(HttpMethod.Post, "v3/auth/user/add", """{"name":"ada","password":"open sesame"}""");
+        await client.PutAsync("indexed/record", $$"""{"field":"{{IndexedField}}"}""");
+        await client.Indexes.CreateAsync(new("indexed/", "by-field", new KvIndexField("/field")));
         var value = ValueOf("load").PadRight(BulkValueBytes);
         foreach (var numbers in Enumerable.Range(0, BulkKeys).Chunk(500))
             await client.LoadAsync(
