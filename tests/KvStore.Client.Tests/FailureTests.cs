@@ -5,7 +5,7 @@ namespace KvStore.Client.Tests;
 
 public sealed class FailureTests
 {
-    /// <summary>By the client's clock, which is put forward to its end.</summary>
+    /// <summary>This timeout is measured on the client's clock, which the tests advance to make it expire.</summary>
     private static readonly TimeSpan LongTimeout = TimeSpan.FromHours(3);
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
 
@@ -122,7 +122,7 @@ public sealed class FailureTests
         await client.PutAsync("a", "0");
         await cluster.StopAsync(1);
         var asked = 0;
-        // More often than the failure of one attempt asks.
+        // The leader changes only after more map requests than one failed attempt would cause.
         cluster.OnMap = () =>
         {
             if (Interlocked.Increment(ref asked) == 20) cluster.State.Lead(1, 2);
@@ -183,8 +183,8 @@ public sealed class FailureTests
     }
 
     /// <summary>
-    /// The deadline is the call's own, by the machine's clock; whether it had reached the node by then makes no
-    /// difference to what the client can know.
+    /// The deadline runs on the real clock. The client cannot know whether the write reached the node before it, so the
+    /// outcome is unknown either way.
     /// </summary>
     [Fact]
     public async Task An_unanswered_unary_write_fails_at_its_deadline_with_unknown_outcome()
@@ -287,7 +287,7 @@ public sealed class FailureTests
         Assert.All(await Task.WhenAll(calls), entry => Assert.Equal("1", entry!.Value.ValueText));
     }
 
-    /// <summary>Listens for the client's first word of a retry, which follows a failed attempt.</summary>
+    /// <summary>Signals when the client first logs a retry, which follows a failed attempt.</summary>
     private sealed class RetrySignal : ILoggerFactory, ILogger
     {
         private readonly TaskCompletionSource _given = new(TaskCreationOptions.RunContinuationsAsynchronously);

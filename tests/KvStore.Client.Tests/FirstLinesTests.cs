@@ -6,7 +6,7 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>What people type first who come from other clients: it has to compile, and to do what it says.</summary>
+/// <summary>The first calls that users of other clients would try must compile and behave as they expect.</summary>
 public sealed class FirstLinesTests
 {
     private static readonly CancellationToken Token = new CancellationTokenSource().Token;

@@ -4,9 +4,9 @@ using KvStore.Client.Tests.Fakes;
 namespace KvStore.Client.Tests;
 
 /// <summary>
-/// `Lost` on a clock of the test's: it fires before the lease can have ended, counted from the sending of what was
-/// confirmed last, and not while keep-alives are answered. The lease lasts 9 s: it is renewed after 3 s, and counts as
-/// lost 8.55 s (95 %) after the sending.
+/// Tests <c>Lost</c> on a manual clock. It must fire before the lease can have expired, counted from when the last
+/// confirmed request was sent, and never while keep-alives are answered. The TTL is 9 s, so the lease is renewed after
+/// 3 s and counts as lost after 8.55 s (95%).
 /// </summary>
 public sealed class LostTests : IAsyncLifetime
 {
@@ -22,8 +22,8 @@ public sealed class LostTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _cluster = await FakeCluster.StartAsync(nodes: 1);
-        // What a machine that stands still makes fail is tried again without a pause, which would never end on this
-        // clock.
+        // Calls that fail on a stalled machine are retried without backoff, because a backoff would never elapse on
+        // this clock.
         var none = TimeSpan.FromTicks(1);
         _client =
             await _cluster.ConnectAsync(KvTransport.Unary,
@@ -152,7 +152,7 @@ public sealed class LostTests : IAsyncLifetime
         Assert.Equal(TimeSpan.Zero, held.SafeFor);
     }
 
-    /// <summary>The keep-alive that is due at this time, once it has reached the node.</summary>
+    /// <summary>Returns the keep-alive that is due at this time, once it has reached the node.</summary>
     private async Task<FakeLeases.Asked> SentAtAsync(TimeSpan due)
     {
         await _time.UntilTimerIsSetAsync(due);

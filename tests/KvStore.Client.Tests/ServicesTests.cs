@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>The client in a host's container.</summary>
+/// <summary>Tests the client in a host's dependency injection container.</summary>
 public sealed class ServicesTests
 {
     [Fact]
@@ -29,7 +29,8 @@ public sealed class ServicesTests
             var services = new ServiceCollection();
             add(services);
             services.Configure<KvClientOptions>(options => options.DefaultKeyspace = "default");
-            // As many do: not every type of a container can be disposed asynchronously only.
+            // Many applications dispose the container synchronously, which fails for a service that is only
+            // IAsyncDisposable.
             using var provider = services.BuildServiceProvider();
             Assert.Same(provider.GetRequiredService<KvClient>(), provider.GetRequiredService<IKvClient>());
             await provider.GetRequiredService<IKvClient>().PutAsync("a", "1");

@@ -6,7 +6,7 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Tests;
 
 /// <summary>
-/// Code that takes an <see cref="IKvClient"/> is tested without a cluster, by what users can write themselves.
+/// Users can test code that takes an <see cref="IKvClient"/> without a cluster, with a fake of their own.
 /// </summary>
 public sealed class StandInTests
 {

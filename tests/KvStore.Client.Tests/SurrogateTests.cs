@@ -4,7 +4,9 @@ using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>Half of a surrogate pair has no UTF-8; as U+FFFD it would make one key of two.</summary>
+/// <summary>
+/// An unpaired surrogate has no UTF-8 encoding. Replacing it with U+FFFD would map different strings to the same key.
+/// </summary>
 public sealed class SurrogateTests
 {
     private const string Half = "user/😀\uD83D";

@@ -7,8 +7,8 @@ using OpenTelemetry.Trace;
 namespace KvStore.Client.Tests;
 
 /// <summary>
-/// What OpenTelemetry's SDK exports of a client's calls. The listeners hear every client in the process, so these tests
-/// run alone.
+/// Tests what the OpenTelemetry SDK exports for a client's calls. The listeners observe every client in the process, so
+/// these tests run alone.
 /// </summary>
 [Collection(nameof(TelemetryTests))]
 [CollectionDefinition(nameof(TelemetryTests), DisableParallelization = true)]
@@ -104,7 +104,7 @@ public sealed class TelemetryTests : IDisposable
         Assert.Equal((ActivityStatusCode.Unset, "cancelled"), (span.Status, span.GetTagItem("error.type")));
     }
 
-    /// <summary>The span that calls make below one of the test's own.</summary>
+    /// <summary>Returns the only span that the call creates under the test's parent span.</summary>
     private async Task<Activity> OnlySpanOfAsync(Func<Task> call)
     {
         Activity parent;

@@ -14,7 +14,7 @@ using Operation = KvStore.Client.Internal.Operations.Operation;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>The hand-written wire format against what protoc generates.</summary>
+/// <summary>Compares the hand-written wire format with the code that protoc generates.</summary>
 public sealed class WireTests
 {
     private static readonly RangeRoute Route = new(7, 300, "default", default, default, new GroupRoute(1));

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>Whoever follows a link or a path in the manual, or in a comment, finds something there.</summary>
+/// <summary>Every link and path in the manual and in comments must have an existing target.</summary>
 public sealed partial class DocumentTests
 {
     [Fact]
@@ -64,7 +64,7 @@ public sealed partial class DocumentTests
             Runbook().Matches(alerts).Select(runbook => runbook.Groups["link"].Value));
     }
 
-    /// <summary>What a page's headings are called in links.</summary>
+    /// <summary>Returns the link anchors of a page's headings.</summary>
     private static IEnumerable<string> Anchors(string page) =>
         from Match heading in Heading().Matches(File.ReadAllText(page))
         select NoAnchor().Replace(heading.Groups["text"].Value.ToLowerInvariant(), "").Replace(' ', '-');

@@ -3,8 +3,8 @@ using KvStore.Planting;
 namespace KvStore.Conventions.Tests;
 
 /// <summary>
-/// Planted bugs (docs/internals/decisions/proof.md) are edits beside the simulator: the product's source knows nothing
-/// of them.
+/// Planted bugs (docs/internals/decisions/proof.md) are edits that are stored with the simulator. The product's source
+/// must not refer to them.
 /// </summary>
 public sealed class PlantedBugTests
 {
@@ -18,7 +18,9 @@ public sealed class PlantedBugTests
         Assert.Empty(traces);
     }
 
-    /// <summary>When it fails: find the place in the source, and correct the edit that the message names.</summary>
+    /// <summary>
+    /// If this test fails, find the changed code in the source, and update the edit that the message names.
+    /// </summary>
     [Fact]
     public void Every_one_of_them_can_be_planted()
     {

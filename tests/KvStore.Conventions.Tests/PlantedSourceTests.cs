@@ -2,7 +2,7 @@ using KvStore.Planting;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>What an edit of a planted bug does to a source, and when it is refused.</summary>
+/// <summary>Tests how a planted bug's edit changes a source file, and when the edit is refused.</summary>
 public sealed class PlantedSourceTests
 {
     private const string Source = """

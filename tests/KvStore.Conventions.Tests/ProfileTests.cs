@@ -5,8 +5,8 @@ using System.Reflection.PortableExecutable;
 namespace KvStore.Conventions.Tests;
 
 /// <summary>
-/// The profile that native programs are compiled with is of this code: the compiler passes over what it does not find,
-/// without a word.
+/// The profile for native compilation must match the current code, because the compiler silently ignores methods that
+/// it cannot find.
 /// </summary>
 public sealed class ProfileTests
 {

@@ -5,7 +5,7 @@ namespace KvStore.Conventions.Tests;
 /// <summary>The checkout that the tests were built from.</summary>
 internal static class Repository
 {
-    // Programs written for them stay as they are.
+    // The programs that were written for earlier releases are frozen.
     private const string EarlierReleases = "/tests/releases/";
 
     private static readonly string[] Elsewhere = [EarlierReleases, "/bin/", "/obj/", "/artifacts/", "/.git/",
@@ -29,7 +29,9 @@ internal static class Repository
         orderby file
         select (System.IO.Path.GetRelativePath(Root, file), File.ReadAllLines(file));
 
-    /// <summary>All files of a kind that are not built or installed, from the root on.</summary>
+    /// <summary>
+    /// Returns the repository's files that match the pattern, except for build output and installed packages.
+    /// </summary>
     public static IEnumerable<string> Files(string pattern) =>
         Directory.EnumerateFiles(Root, pattern, SearchOption.AllDirectories)
             .Where(file => !Elsewhere.Any(folder => file.Contains(folder, StringComparison.Ordinal)))

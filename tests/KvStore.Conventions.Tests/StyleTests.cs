@@ -2,12 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>Habits that a test can watch better than a reviewer.</summary>
+/// <summary>Style rules that a test checks more reliably than a review.</summary>
 public sealed class StyleTests
 {
     private const int LinesMax = 500;
     private const int ColumnsMax = 120;
-    // Where libc is not there the runtime's own call has to serve.
+    // Without libc, this file has to use the runtime's own call.
     private const string ForWindows = "src/KvStore.Storage/FileSystem/ManagedFile.cs";
     // The one place where a test pauses between two checks of a condition.
     private const string Polling = "tests/KvStore.Server.Tests/EndToEnd/Patiently.cs";
@@ -19,7 +19,7 @@ public sealed class StyleTests
         None(Repository.Sources(All).Where(s => s.Lines.Length > LinesMax).Select(
             s => $"{s.Path}: {s.Lines.Length} lines"));
 
-    /// <summary>A text in quotes may be longer where it cannot be broken.</summary>
+    /// <summary>A line may be longer if it has a string literal that cannot be split.</summary>
     [Fact]
     public void Lines_end_by_column_120() =>
         None(from source in Repository.Sources(All)

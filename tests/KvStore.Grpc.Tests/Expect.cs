@@ -3,7 +3,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests;
 
-/// <summary>What several tests expect in the same way. A test that hangs fails; none waits for time to pass.</summary>
+/// <summary>
+/// Assertions that several tests share. They fail a test that hangs, and never wait for a fixed time.
+/// </summary>
 internal static class Expect
 {
     public static async Task<RpcException> StatusAsync(StatusCode code, Func<Task> call)

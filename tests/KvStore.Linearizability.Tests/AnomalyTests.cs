@@ -2,9 +2,7 @@ using KvStore.Linearizability.Anomalies;
 
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>
-/// Each anomaly in the smallest history that has it, and none in histories that are strictly serializable.
-/// </summary>
+/// <summary>Each anomaly must be found in a minimal history, and none in strictly serializable histories.</summary>
 public sealed class AnomalyTests
 {
     private static readonly TransactionStep[] Nothing = [];

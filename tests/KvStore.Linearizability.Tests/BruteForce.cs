@@ -1,8 +1,9 @@
 namespace KvStore.Linearizability.Tests;
 
 /// <summary>
-/// The definition itself, tried out: every order of the operations that real time allows, with every subset of the
-/// unknown ones. Written apart from the checker, on plain dictionaries. For at most about eight operations.
+/// Applies the definition of linearizability directly. It tries every order that real time allows, with every subset of
+/// the operations of unknown outcome. It uses plain dictionaries, is independent of the checker, and handles about
+/// eight operations at most.
 /// </summary>
 internal static class BruteForce
 {
@@ -13,8 +14,8 @@ internal static class BruteForce
     }
 
     /// <summary>
-    /// The smallest return time such that what returned by then cannot be ordered, given all that was called by then;
-    /// null when there is none.
+    /// Returns the earliest return time at which the completed operations cannot be linearized, given all operations
+    /// called by then, or null if there is no such time.
     /// </summary>
     public static long? FirstBrokenReturn(IReadOnlyList<Operation> operations)
     {
@@ -50,7 +51,7 @@ internal static class BruteForce
 
     private static Value Read(Dictionary<string, Value> store, string key) => store.GetValueOrDefault(key);
 
-    /// <summary>Does the operation; false when its recorded answer differs from what the store says.</summary>
+    /// <summary>Applies the operation, and returns false if its recorded response differs from the store's.</summary>
     private static bool Apply(Operation operation, Dictionary<string, Value> store)
     {
         var isKnown = operation.Outcome is Outcome.Completed;

@@ -1,11 +1,11 @@
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>Histories that cost a checker much.</summary>
+/// <summary>Histories that are expensive to check.</summary>
 internal static class HardHistories
 {
     /// <summary>
-    /// Concurrent writes of which every order must be tried before the read of a value that nobody wrote is known to be
-    /// impossible: about n · 2ⁿ configurations.
+    /// Returns concurrent writes and a read of a value that was never written. To reject the read, a checker must try
+    /// every order of the writes, which takes about n · 2ⁿ configurations.
     /// </summary>
     public static IEnumerable<Operation> ReadOfNothing(string key, int writes, int firstClient = 0)
     {
@@ -13,9 +13,7 @@ internal static class HardHistories
         yield return Operation.Get(firstClient, key, call: 200).ReturnedValue("never written", at: 300);
     }
 
-    /// <summary>
-    /// A list with as many concurrent appends, so that its last read, of something else, is impossible.
-    /// </summary>
+    /// <summary>Returns concurrent appends to a list, and a final read that no order of them can explain.</summary>
     public static IEnumerable<Operation> ListReadOfNothing(string key, int appends)
     {
         for (var i = 0; i < appends; i++) yield return Operation.Append(i, key, $"{i},", call: 0).Returned(at: 100);

@@ -1,13 +1,13 @@
 namespace KvStore.Linearizability.Tests;
 
 /// <summary>
-/// Histories that are linearizable by construction: each operation takes effect on one store at an instant between its
-/// call and its return, or, when it ends in doubt, at an instant after its call or never. And mutations of them that
-/// may be not.
+/// Generates histories that are linearizable by construction, and mutations of them that may not be. Each operation
+/// takes effect on one store at an instant between its call and its return. An operation with an unknown outcome takes
+/// effect at any time after its call, or never.
 /// </summary>
 internal sealed class HistoryGenerator(int seed)
 {
-    /// <summary>Some histories hold nothing that can change, such as a lone read in doubt.</summary>
+    /// <summary>Some histories cannot be mutated, such as a single read with an unknown outcome.</summary>
     private const int MutationAttempts = 50;
 
     private readonly Random _random = new(seed);
@@ -56,8 +56,8 @@ internal sealed class HistoryGenerator(int seed)
     }
 
     /// <summary>
-    /// One answer, value or time changed; the result may or may not be legal, but is well formed. Unchanged where
-    /// nothing could be changed.
+    /// Changes one response, value or time. The result is well formed, but may not be linearizable. A history that
+    /// cannot be mutated is returned unchanged.
     /// </summary>
     public List<Operation> Mutated(List<Operation> legal, HistoryShape shape)
     {
@@ -109,7 +109,7 @@ internal sealed class HistoryGenerator(int seed)
         return result with { Results = results };
     }
 
-    /// <summary>A delete need not report.</summary>
+    /// <summary>Sometimes removes the response of a delete, which is optional.</summary>
     private Operation Forgetful(Operation operation) =>
         operation.Kind is OperationKind.Delete && _random.Next(3) == 0
             ? operation with { Answer = Answer.None } : operation;

@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>What a generated history looks like.</summary>
+/// <summary>The parameters of a generated history.</summary>
 internal sealed record HistoryShape
 {
     public required int Operations { get; init; }
@@ -9,15 +9,15 @@ internal sealed record HistoryShape
 
     public required int Keys { get; init; }
 
-    /// <summary>Values are drawn from this many; 0: each is written once.</summary>
+    /// <summary>The number of distinct values, or 0 to write each value only once.</summary>
     public int Values { get; init; }
 
     public required IReadOnlyList<OperationKind> Kinds { get; init; }
 
-    /// <summary>Of 100 operations, how many end in doubt.</summary>
+    /// <summary>The percentage of operations with an unknown outcome.</summary>
     public int UnknownPercent { get; init; }
 
-    /// <summary>Of 100 operations, how many fail without effect.</summary>
+    /// <summary>The percentage of operations that fail without effect.</summary>
     public int FailedPercent { get; init; }
 
     /// <summary>The longest time from call to the instant of effect, and from there to the return.</summary>

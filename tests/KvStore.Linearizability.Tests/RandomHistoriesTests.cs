@@ -20,7 +20,9 @@ public sealed class RandomHistoriesTests(ITestOutputHelper output)
         [.. Register, OperationKind.Append, OperationKind.Transaction],
     ];
 
-    /// <summary>Each seed is one history, one mutation of it, and the comparison of both with the definition.</summary>
+    /// <summary>
+    /// Each seed generates a history and a mutation of it. Both verdicts are compared with the brute-force search.
+    /// </summary>
     [Fact]
     public void Small_histories_get_the_verdict_of_the_definition()
     {
@@ -118,8 +120,8 @@ public sealed class RandomHistoriesTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The operation returns at the first moment at which the component cannot be ordered, and what is shown as its
-    /// prefix can be.
+    /// The reported operation must return at the first time at which the component cannot be linearized, and the
+    /// reported prefix must be linearizable.
     /// </summary>
     private static bool IsRightPlace(List<Operation> history, CheckResult result)
     {

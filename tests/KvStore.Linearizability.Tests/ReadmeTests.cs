@@ -3,7 +3,7 @@ using KvStore.Linearizability.Lists;
 
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>What <c>jepsen/README.md</c> shows to newcomers is what the checker says.</summary>
+/// <summary>The checker's output in <c>jepsen/README.md</c> must match the real output.</summary>
 public sealed class ReadmeTests
 {
     private static readonly string Readme =

@@ -1,9 +1,9 @@
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>A store that does one operation after another, for making legal histories.</summary>
+/// <summary>A store that applies operations one at a time, to generate linearizable histories.</summary>
 internal static class SequentialStore
 {
-    /// <summary>Does the operation at one instant and gives its completed form.</summary>
+    /// <summary>Applies the operation at one instant, and returns it with its response.</summary>
     public static Operation Do(Operation operation, Dictionary<string, Value> store, long returns)
     {
         var before = store.GetValueOrDefault(operation.Key);

@@ -163,7 +163,7 @@ public sealed class TimelineTests
     private static XElement Draw(List<Operation> operations) =>
         Draw(LinearizabilityChecker.Check(History.Of(operations)));
 
-    /// <summary>The page as a tree: a page that is not well formed fails here.</summary>
+    /// <summary>Parses the page as XML, which fails if it is not well formed.</summary>
     private static XElement Draw(CheckResult result)
     {
         using var text = new StringWriter();

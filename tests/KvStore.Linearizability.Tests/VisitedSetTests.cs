@@ -3,12 +3,14 @@ using KvStore.Linearizability.Search;
 namespace KvStore.Linearizability.Tests;
 
 /// <summary>
-/// The memory of a search stores which operations are placed as a window of 64-operation words. It once stored an empty
-/// window, and so took configurations with the same state and different operations placed for one.
+/// The visited set stores the linearized operations as a window of 64-bit words. If that window were empty, it would
+/// confuse configurations that have the same state but different linearized operations.
 /// </summary>
 public sealed class VisitedSetTests
 {
-    /// <summary>The put first leads nowhere, the cas first is right, and both leave the same state.</summary>
+    /// <summary>
+    /// Both orders leave the same state, but only the one that starts with the compare-and-swap is valid.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(63)]
@@ -94,7 +96,7 @@ public sealed class VisitedSetTests
         [.. Enumerable.Range(0, count).Select(_ => (ulong)random.Next(8))];
 
     /// <summary>
-    /// So many operations one after another that leave the key absent, as the brute force has it at the start.
+    /// Returns sequential operations that leave the key absent, which is the brute-force search's initial state.
     /// </summary>
     private static IEnumerable<Operation> Before(int count)
     {

@@ -15,7 +15,7 @@ namespace KvStore.Planting;
 /// </summary>
 public sealed partial class BugCatalogue
 {
-    /// <summary>Where they are, from the root of the repository on.</summary>
+    /// <summary>The directory of the catalogue, relative to the repository root.</summary>
     public const string Folder = "tests/KvStore.Simulation/Planting/Bugs";
 
     private const string FileMark = "@@ ";
@@ -26,7 +26,7 @@ public sealed partial class BugCatalogue
     public IReadOnlyList<PlantedBug> Bugs => _bugs;
     public IReadOnlyList<SourceEdit> Edits => _edits;
 
-    /// <exception cref="EditException">A line is none of a catalogue, or two bugs have one name.</exception>
+    /// <exception cref="EditException">A line is malformed, or two bugs have the same name.</exception>
     public static BugCatalogue Read(string root)
     {
         var catalogue = new BugCatalogue();

@@ -1,6 +1,6 @@
 namespace KvStore.Planting;
 
-/// <summary>A line of an edit: what has to be there, what is taken away, or what comes in.</summary>
+/// <summary>One line of an edit: a context line, a removed line or an added line.</summary>
 public readonly record struct EditLine(char Mark, string Text)
 {
     public const char Kept = ' ';

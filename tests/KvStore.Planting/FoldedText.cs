@@ -1,6 +1,6 @@
 namespace KvStore.Planting;
 
-/// <summary>A source without its white space, which knows where each character stood.</summary>
+/// <summary>Source text with its white space removed, and the original position of each character.</summary>
 public sealed class FoldedText
 {
     private readonly string _folded;
@@ -14,7 +14,7 @@ public sealed class FoldedText
 
     public static string Fold(string text) => string.Concat(text.Where(letter => !char.IsWhiteSpace(letter)));
 
-    /// <summary>All places where the folded text begins.</summary>
+    /// <summary>Returns the start positions of all occurrences of the folded text.</summary>
     public IReadOnlyList<int> Find(string folded)
     {
         List<int> found = [];
@@ -24,7 +24,7 @@ public sealed class FoldedText
         int Next(int from) => _folded.IndexOf(folded, from, StringComparison.Ordinal);
     }
 
-    /// <summary>Where a character of the folded text begins in the source.</summary>
+    /// <summary>Returns the source position of a character of the folded text.</summary>
     public int StartOf(int folded) => _places[folded];
 
     public int EndOf(int folded) => _places[folded] + 1;

@@ -1,7 +1,7 @@
 namespace KvStore.Planting;
 
-/// <summary>A bug that other systems had.</summary>
-/// <param name="Name">As on the command line of the simulator.</param>
-/// <param name="Row">Its kind; bugs of one kind have one number.</param>
-/// <param name="Workload">The workload whose simulation shows it, when not the ones that always run.</param>
+/// <summary>A bug of a kind that has occurred in other systems.</summary>
+/// <param name="Name">The name on the simulator's command line.</param>
+/// <param name="Row">The number of the bug's category.</param>
+/// <param name="Workload">The workload that exposes the bug, or null if the default workloads do.</param>
 public sealed record PlantedBug(string Name, int Row, string? Workload, string What);

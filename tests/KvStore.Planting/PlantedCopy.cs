@@ -8,7 +8,8 @@ namespace KvStore.Planting;
 /// </summary>
 public sealed class PlantedCopy(string root)
 {
-    // The simulator has these two of its own. In the copy the product has them, and they know the bugs.
+    // The simulator has its own versions of these two files. In the copy, they are part of the product and list the
+    // bugs.
     private const string Switches = "tests/KvStore.Simulation/Planting/Plants.cs";
     private const string BugRecord = "tests/KvStore.Simulation/Planting/PlantedBug.cs";
     private const string NoBugs = "All { get; } = [];";
@@ -26,7 +27,7 @@ public sealed class PlantedCopy(string root)
     ];
     private static readonly string[] Built = ["bin", "obj"];
 
-    /// <exception cref="EditException">Edits do not apply; a line for each one.</exception>
+    /// <exception cref="EditException">Some edits do not apply. The message has one line for each.</exception>
     public void Write(string target)
     {
         var files = TextsOf(root);
@@ -46,7 +47,7 @@ public sealed class PlantedCopy(string root)
             File.Delete(Path.Combine(target, left));
     }
 
-    /// <summary>Everything that the copy is made of, by path from the root of the repository on.</summary>
+    /// <summary>Returns the text of every file to copy, by its path relative to the repository root.</summary>
     public static Dictionary<string, string> TextsOf(string root) =>
         Under(root, Folders).Concat(Files)
             .ToDictionary(path => path, path => File.ReadAllText(Path.Combine(root, path)), StringComparer.Ordinal);

@@ -4,14 +4,16 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Planting;
 
-/// <summary>What the edits of a catalogue make of sources.</summary>
-/// <param name="sources">By path, from the root of the repository on.</param>
+/// <summary>Applies the edits of a catalogue to source files.</summary>
+/// <param name="sources">The text of each file, by its path relative to the repository root.</param>
 public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDictionary<string, string> sources)
 {
     private const string Class = "global::KvStore.Simulation.Planting.Plants";
 
-    /// <summary>The files that edits change, changed. All edits are in one text, each bug behind its number.</summary>
-    /// <exception cref="EditException">Edits do not apply; a line for each one.</exception>
+    /// <summary>
+    /// Returns the edited files. They contain all edits at once, and each bug is guarded by its number.
+    /// </summary>
+    /// <exception cref="EditException">Some edits do not apply. The message has one line for each.</exception>
     public IReadOnlyDictionary<string, string> Edited()
     {
         List<string> wrong = [];
@@ -53,7 +55,7 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
         where other != removal && other.End > removal.Start && other.Start < removal.End
         select $"{removal.Owner}: it takes what {other.Owner} changes";
 
-    /// <summary>Edits of one place stand there in the order of the catalogue.</summary>
+    /// <summary>Edits at the same position are inserted in the order of the catalogue.</summary>
     private string Apply(string path, List<SourceChange> changes)
     {
         var source = sources[path];
@@ -63,7 +65,7 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
         {
             text.Append(source, place, change.Start - place).Append(Switched(change));
             place = change.End;
-            // What fails in the copy names the line of the source.
+            // The directive makes errors in the copy report the line numbers of the original source.
             if (change.Text.Length > 0 && path.EndsWith(".cs", StringComparison.Ordinal))
                 text.Append(CultureInfo.InvariantCulture, $"#line {1 + source.AsSpan(0, place).Count('\n')}\n");
         }

@@ -1,4 +1,4 @@
 namespace KvStore.Planting;
 
-/// <summary>Text that takes the place of what stands from Start to End; of nothing when they are equal.</summary>
+/// <summary>Text that replaces the source from Start to End. If they are equal, the text is inserted.</summary>
 public readonly record struct SourceChange(string Owner, int Start, int End, string Text);

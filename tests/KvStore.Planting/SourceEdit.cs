@@ -1,17 +1,17 @@
 namespace KvStore.Planting;
 
 /// <summary>
-/// One place that a bug changes. Its kept and removed lines stand once in the file, in whatever lines and with whatever
-/// white space: an edit outlives every new layout of the source.
+/// One change that a bug makes. Its context lines and removed lines must occur exactly once in the file. Matching
+/// ignores white space and line breaks, so reformatting the source does not break an edit.
 /// </summary>
-/// <param name="Owner">The bug, or the file of edits that belong to none.</param>
-/// <param name="File">The end of the file's path; its name is enough where no other file has it.</param>
+/// <param name="Owner">The bug's name, or the catalogue file for an edit that belongs to no bug.</param>
+/// <param name="File">A suffix of the file's path. The file name is enough if it is unique.</param>
 public sealed record SourceEdit(string Owner, string File, IReadOnlyList<EditLine> Lines)
 {
-    /// <summary>What an edit writes for "this bug is in force".</summary>
+    /// <summary>The placeholder that an edit uses for the condition "this bug is enabled".</summary>
     public const string Switch = "PLANTED";
 
-    /// <exception cref="EditException">The text is not there, or there twice.</exception>
+    /// <exception cref="EditException">The text is missing, or occurs more than once.</exception>
     public IEnumerable<SourceChange> In(FoldedText source)
     {
         var there = Lines.Where(line => line.Mark != EditLine.Added).Select(line => line.Text);
@@ -39,7 +39,8 @@ public sealed record SourceEdit(string Owner, string File, IReadOnlyList<EditLin
             {
                 var added = Lines.Skip(i).TakeWhile(line => line.Mark == EditLine.Added).ToList();
                 i += added.Count - 1;
-                // At the end it belongs to what stands before it, elsewhere to what comes after it.
+                // Lines at the end of an edit are inserted after the preceding text, and all others before the
+                // following text.
                 var at = i == Lines.Count - 1 ? source.EndOf(place - 1) : source.StartOf(place);
                 changes.Add(
                     new SourceChange(Owner, at, at, $"\n{string.Concat(added.Select(line => $"{line.Text}\n"))}"));

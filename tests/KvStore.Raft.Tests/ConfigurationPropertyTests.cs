@@ -4,7 +4,7 @@ using KvStore.Raft.Replication;
 
 namespace KvStore.Raft.Tests;
 
-/// <summary>Quorum and configuration arithmetic against versions that are too slow to be wrong.</summary>
+/// <summary>Compares the quorum and configuration arithmetic with slow but obviously correct implementations.</summary>
 public sealed class ConfigurationPropertyTests
 {
     private const int Replicas = 6;
@@ -32,7 +32,7 @@ public sealed class ConfigurationPropertyTests
         }).QuickCheckThrowOnFailure();
 
     /// <summary>
-    /// The property that all safety rests on: any quorum of a configuration meets any quorum of the next one.
+    /// Safety depends on this property: every quorum of a configuration intersects every quorum of the next one.
     /// </summary>
     [Fact]
     public void Quorums_of_neighbouring_configurations_meet() =>

@@ -44,7 +44,9 @@ public sealed class ConfigurationVectorTests
         return (next, reason);
     }
 
-    /// <summary>v1 voter, l1 learner, r1 removed, u1 an update of what the algorithm does not know.</summary>
+    /// <summary>
+    /// Parses a step: v1 adds a voter, l1 adds a learner, r1 removes a replica, and u1 updates data that Raft ignores.
+    /// </summary>
     private static ConfigurationChange.Step? Step(string word)
     {
         var replica = new ReplicaId(ulong.Parse(word[1..], CultureInfo.InvariantCulture));

@@ -41,7 +41,7 @@ public sealed class QuorumVectorTests
         Quorum.Votes(voters.Length, voters.Count(v => votes.GetValueOrDefault(v) == "y"),
             voters.Count(v => votes.GetValueOrDefault(v) == "n"));
 
-    /// <summary>Values belong to the voters in order, each named once; _ is none.</summary>
+    /// <summary>Assigns the values to the distinct voters in order. An underscore means no value.</summary>
     private static Dictionary<string, string> Assign(string[] values, string[] incoming, string[] outgoing) =>
         incoming.Concat(outgoing).Distinct().Zip(values).Where(p => p.Second != "_").ToDictionary(p => p.First,
             p => p.Second);

@@ -202,8 +202,8 @@ public sealed class RaftNodeTests
     }
 
     /// <summary>
-    /// Simulation, seed 102: the WAL was stalled, the leader sent a snapshot of entries that the follower's log held
-    /// but had not been given back to be applied.
+    /// Regression test for simulation seed 102. While the WAL was stalled, the leader sent a snapshot of entries that
+    /// were in the follower's log but had not yet been handed to the host to apply.
     /// </summary>
     [Fact]
     public void A_snapshot_may_bring_the_host_further_than_what_was_given_out_to_be_applied()

@@ -3,8 +3,8 @@ using KvStore.Tests;
 namespace KvStore.Raft.Tests;
 
 /// <summary>
-/// Safety under loss, delay, duplication, reordering, partitions, pauses, skewed clocks and crashes that lose unsynced
-/// state; liveness after all is well again.
+/// Checks safety under message loss, delay, duplication and reordering, partitions, pauses, clock skew and crashes that
+/// lose unsynced state. Checks liveness after the faults have stopped.
 /// </summary>
 public sealed class RandomNetworkTests
 {
@@ -35,8 +35,8 @@ public sealed class RandomNetworkTests
             });
 
     /// <summary>
-    /// The promise to users is 2 s until the next write. An election timeout is up to 1 s, so no replica may need a
-    /// second one because a message was lost or a voter was bound by its promise.
+    /// Writes must resume within 2 s, and an election timeout takes up to 1 s. A lost message, or a voter that still
+    /// honours the old leader's lease, must therefore not cost a second timeout.
     /// </summary>
     [Fact]
     public void A_killed_leader_is_replaced_within_a_second_and_a_half_though_messages_are_lost()
@@ -75,7 +75,7 @@ public sealed class RandomNetworkTests
             reads += cluster.ReadsAnswered;
             leaseReads += cluster.LeaseReads;
         }
-        // The runs are worth something only if they did something.
+        // A run proves nothing unless it has completed enough operations.
         Assert.True(accepted > 20 && reads > 20 && leaseReads > 100,
             $"accepted {accepted}, reads {reads}, lease reads {leaseReads}");
     }

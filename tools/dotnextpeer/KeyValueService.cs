@@ -4,7 +4,7 @@ using KvStore.DotNextPeer.Etcd;
 
 namespace KvStore.DotNextPeer;
 
-/// <summary>etcd's Put and Range of one key, on the leader.</summary>
+/// <summary>Serves etcd's Put and single-key Range calls on the leader.</summary>
 internal sealed class KeyValueService(RaftCluster cluster, PeerStore store) : KV.KVBase
 {
     public override async Task<PutResponse> Put(PutRequest request, ServerCallContext context)

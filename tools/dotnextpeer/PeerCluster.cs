@@ -5,11 +5,11 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 
 namespace KvStore.DotNextPeer;
 
-/// <summary>How the library is set up.</summary>
+/// <summary>Configures the Raft library.</summary>
 internal static class PeerCluster
 {
-    // With its usual 150 to 300 ms, and with 1,000 ms too, it loses its leader under load where three nodes share two
-    // cores.
+    // With the default of 150 to 300 ms, and even with 1,000 ms, the cluster loses its leader under load when three
+    // nodes share two cores.
     private const int ElectionTimeoutMinMilliseconds = 2000;
     private const int ElectionTimeoutMaxMilliseconds = 4000;
     private const int LogChunkBytes = 16 << 20;

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace KvStore.DotNextPeer;
 
-/// <summary>One of three nodes.</summary>
+/// <summary>The options of one of the three nodes.</summary>
 internal sealed record PeerOptions(int Node, int BasePort, string Directory)
 {
     public const int Nodes = 3;
@@ -24,7 +24,7 @@ internal sealed record PeerOptions(int Node, int BasePort, string Directory)
 
     public static int PeerPort(int basePort, int node) => basePort + 10 + node;
 
-    /// <exception cref="ArgumentException">An argument is missing or out of its limits.</exception>
+    /// <exception cref="ArgumentException">An argument is missing or out of range.</exception>
     public static PeerOptions Parse(string[] args)
     {
         if (args.Length != 3)

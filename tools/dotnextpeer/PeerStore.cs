@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace KvStore.DotNextPeer;
 
-/// <summary>The values, in memory. An entry of the log is the key's length, the key, and the value.</summary>
+/// <summary>Keeps the values in memory. A log entry consists of the key's length, the key and the value.</summary>
 internal sealed class PeerStore(DirectoryInfo location) : SimpleStateMachine(location)
 {
     private readonly ConcurrentDictionary<ByteString, ByteString> _values = new();
@@ -37,7 +37,7 @@ internal sealed class PeerStore(DirectoryInfo location) : SimpleStateMachine(loc
         return new(false);
     }
 
-    // A benchmark's log is never cut, so there is nothing to write or to read.
+    // The benchmark never compacts its log, so there is no snapshot to write or read.
     protected override ValueTask PersistAsync(IAsyncBinaryWriter writer, CancellationToken token) =>
         throw new NotSupportedException("This store takes no snapshots.");
 

@@ -5,8 +5,8 @@ using KvStore.Bench.Data;
 namespace KvStore.Bench;
 
 /// <summary>
-/// The same keys for every target; the first letter spreads them over the four ranges that a new cluster's default
-/// keyspace has. They lie side by side, so that a load that takes one at random waits for little memory.
+/// The keys that all targets use. Their first letters spread them over the four ranges of a new cluster's default
+/// keyspace. They are contiguous in memory, so that choosing one at random causes few cache misses.
 /// </summary>
 internal sealed class BenchKeys
 {

@@ -21,7 +21,7 @@ internal enum LoadKind
     HotAdd,
 }
 
-/// <summary>One measurement.</summary>
+/// <summary>The options of one measurement.</summary>
 internal sealed record BenchOptions
 {
     public const string Usage = """

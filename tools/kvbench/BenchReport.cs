@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace KvStore.Bench;
 
-/// <summary>What one run measured.</summary>
+/// <summary>The results of one run.</summary>
 internal sealed record BenchReport(BenchOptions Options, long Operations, double Seconds, double? SlowestSecond,
     double P50Microseconds, double P99Microseconds, long Errors, string? FirstError, TimeSpan ServerCpuTime)
 {

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace KvStore.Bench;
 
 /// <summary>
-/// Turns the lines of many runs into one table: medians over the rounds, and the ratios to etcd, and to a peer where
-/// one was measured, round by round; or those of a secured cluster to a plain one.
+/// Combines the reports of many runs into one table. It shows medians over the rounds, and per-round ratios either to
+/// etcd and any measured peer, or of a secured cluster to a plain one.
 /// </summary>
 internal sealed class BenchTable
 {
@@ -15,7 +15,7 @@ internal sealed class BenchTable
     public const string SecurePhase = "secure";
     private readonly List<Run> _runs = [];
 
-    /// <exception cref="UsageException">A line is not one that a run printed.</exception>
+    /// <exception cref="UsageException">A line is not the report of a run.</exception>
     public static BenchTable Read(string path)
     {
         var table = new BenchTable();

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Bench;
 
-/// <summary>Where a cluster is and what lets a client in, by the options and variables that kvctl has.</summary>
+/// <summary>A cluster's endpoints and credentials, from the same options and variables that kvctl uses.</summary>
 internal sealed class ClusterAccess
 {
     public const string Usage = """

@@ -4,7 +4,7 @@ using System.Numerics;
 namespace KvStore.Bench;
 
 /// <summary>
-/// Counts durations in buckets that are at most 3 % wide. Thread-safe; made to be used by one processor mostly.
+/// Counts durations in buckets that are at most 3% wide. It is thread-safe, but optimized for use from one CPU.
 /// </summary>
 internal sealed class LatencyHistogram
 {
@@ -14,10 +14,10 @@ internal sealed class LatencyHistogram
 
     private long _count;
 
-    /// <summary>Durations so far.</summary>
+    /// <summary>The number of recorded durations.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <param name="ticks">Of the stopwatch.</param>
+    /// <param name="ticks">The duration in stopwatch ticks.</param>
     public void Record(long ticks)
     {
         Interlocked.Increment(ref _buckets[BucketOf((ulong)ticks)]);
@@ -30,7 +30,7 @@ internal sealed class LatencyHistogram
         for (var i = 0; i < _buckets.Length; i++) total._buckets[i] += _buckets[i];
     }
 
-    /// <summary>Microseconds below which this part of all durations lies; the upper end of its bucket.</summary>
+    /// <summary>Returns a quantile in microseconds, rounded up to the upper bound of its bucket.</summary>
     public double Microseconds(double part)
     {
         var rank = (long)Math.Ceiling(_buckets.Sum() * part);

@@ -8,15 +8,15 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Bench;
 
-/// <summary>Many leases with a key each that end together, and the puts of others before and while they do.</summary>
+/// <summary>Measures unrelated puts before and while many leases, each with one key, expire together.</summary>
 internal sealed class LeaseBench(LeaseBenchOptions options)
 {
     private const int GrantsAtOnce = 256;
-    /// <summary>The limit of one keep-alive request.</summary>
+    /// <summary>The maximum number of leases in one keep-alive request.</summary>
     private const int RenewedAtOnce = 1000;
     private static readonly TimeSpan LeftMax = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
-    /// <summary>In the four ranges of the default keyspace of a new cluster.</summary>
+    /// <summary>One first letter for each of the four ranges of a new cluster's default keyspace.</summary>
     private static readonly string[] Letters = ["b", "j", "p", "v"];
     private readonly KvLeaseId[] _leases = new KvLeaseId[options.Leases];
     private readonly PutPhase _before = new();
@@ -29,7 +29,7 @@ internal sealed class LeaseBench(LeaseBenchOptions options)
 
     public async Task<int> RunAsync(TextWriter output)
     {
-        // Those who put do not share a connection with those who renew and look.
+        // The puts do not share a connection with the calls that renew and check the leases.
         await using var owning = await options.Cluster.ConnectAsync();
         await using var putting = await options.Cluster.ConnectAsync();
         var began = Stopwatch.GetTimestamp();
@@ -38,7 +38,7 @@ internal sealed class LeaseBench(LeaseBenchOptions options)
         var renewing = Stopwatch.GetTimestamp();
         await RenewAsync(owning, options.Leases);
         var renewed = Stopwatch.GetTimestamp();
-        // The first deadline: not before the first renewal was sent.
+        // The earliest possible expiry is one TTL after the first renewal was sent.
         var first = TimeSpan.FromSeconds(options.TimeToLiveSeconds) - Stopwatch.GetElapsedTime(renewing, renewed);
         using var over = new CancellationTokenSource();
         using var standstill = new Standstill();
@@ -83,7 +83,7 @@ internal sealed class LeaseBench(LeaseBenchOptions options)
         await keeping;
     }
 
-    /// <summary>Until the last lease is there, none of them may end.</summary>
+    /// <summary>Renews the leases, so that none expires before the last one has been granted.</summary>
     private async Task KeepAsync(KvClient client, CancellationToken all)
     {
         while (true)
@@ -102,7 +102,7 @@ internal sealed class LeaseBench(LeaseBenchOptions options)
         var calls = new LeaseCalls(client);
         KvLeaseId[] leases;
         lock (_leases) leases = _leases[..count];
-        // All at once, so that their deadlines lie together.
+        // All leases are renewed at once, so that they expire together.
         await Task.WhenAll(
             leases.GroupBy(LeaseCalls.GroupOf).SelectMany(owned => owned.Chunk(RenewedAtOnce), async (owned, part) =>
         {

@@ -1,6 +1,6 @@
 namespace KvStore.Bench;
 
-/// <summary>One measurement of what the end of many leases at once does to writes.</summary>
+/// <summary>The options for measuring how the simultaneous expiry of many leases affects writes.</summary>
 internal sealed record LeaseBenchOptions
 {
     public const string Usage = """
@@ -50,7 +50,7 @@ internal sealed record LeaseBenchOptions
     }
 }
 
-/// <summary>Who owns the leases.</summary>
+/// <summary>Selects whether one group or all groups own the leases.</summary>
 internal enum LeaseGroups
 {
     One,

@@ -14,8 +14,8 @@ internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys
 
     private readonly int _operationsPerCall = options.Load == LoadKind.Txn64 ? Loads.PutsPerTransaction : 1;
     /// <summary>
-    /// One for each processor, so that the counts stay in its cache: a load that fetches its own memory takes time from
-    /// the nodes beside it.
+    /// Each CPU has its own histogram, which stays in its cache. Cache misses here would take CPU time from the nodes
+    /// on the same machine.
     /// </summary>
     private readonly LatencyHistogram[] _lanes = [
         .. Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new LatencyHistogram())];
@@ -48,7 +48,7 @@ internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys
     }
 
     /// <summary>Waits until the measured time is over.</summary>
-    /// <returns>Operations a second in the slowest whole second of it; null when it has none.</returns>
+    /// <returns>The operations in the slowest whole second, or null if no whole second was measured.</returns>
     private async Task<double?> SlowestSecondAsync(long started)
     {
         double? slowest = null;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace KvStore.Bench;
 
-/// <summary>Puts that were answered in one part of a measurement. Thread-safe.</summary>
+/// <summary>Records the puts that completed in one phase of a measurement. Thread-safe.</summary>
 internal sealed class PutPhase
 {
     private readonly LatencyHistogram _latencies = new();
@@ -21,10 +21,10 @@ internal sealed class PutPhase
     /// <summary>The longest time in which no put was answered.</summary>
     public double StallMilliseconds => Milliseconds(_gap);
 
-    /// <summary>The longest time in which the load generator itself, or the machine, stood still.</summary>
+    /// <summary>The longest stall of the load generator itself or of the machine.</summary>
     public double OwnStandstillMilliseconds { get; set; }
 
-    /// <summary>The part begins now.</summary>
+    /// <summary>Starts the phase.</summary>
     public void Begin()
     {
         lock (_lock) _answered = Stopwatch.GetTimestamp();

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Bench;
 
 /// <summary>
-/// How long this process, or the machine, stood still at most: a thread that sleeps a millisecond at a time notes when
-/// it came back late. What it was late by no server is to blame for.
+/// Measures the longest stall of this process or the machine. A thread sleeps for one millisecond at a time and records
+/// how late it wakes up. Such delays are not caused by a server.
 /// </summary>
 internal sealed class Standstill : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class Standstill : IDisposable
         _thread.Start();
     }
 
-    /// <summary>The longest since the last call.</summary>
+    /// <summary>Returns the longest stall since the previous call.</summary>
     public double TakeMilliseconds() =>
         Math.Round(Interlocked.Exchange(ref _longest, 0) * 1e3 / Stopwatch.Frequency, 1);
 

@@ -7,8 +7,8 @@ using KvStore.Client;
 namespace KvStore.Bench;
 
 /// <summary>
-/// Watchers of one key each and watchers of everything, under a steady rate of puts; each value begins with the time of
-/// its put.
+/// Measures single-key watchers and whole-keyspace watchers under a steady rate of puts. Each value begins with the
+/// time of its put.
 /// </summary>
 internal sealed class WatchBench(WatchBenchOptions options)
 {
@@ -74,7 +74,7 @@ internal sealed class WatchBench(WatchBenchOptions options)
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
-            // That is how a measurement ends.
+            // Cancellation is the normal end of a measurement.
             begun.TrySetCanceled(ended);
         }
         catch (KvException e)
@@ -122,7 +122,7 @@ internal sealed class WatchBench(WatchBenchOptions options)
 
     private long Expected() => _written * ((options.Single > 0 ? 1 : 0) + options.All);
 
-    /// <summary>Spread over the ranges of the default keyspace of a new cluster by the first letter.</summary>
+    /// <summary>The first letter spreads the keys over the ranges of a new cluster's default keyspace.</summary>
     private static string KeyOf(int number) => FormattableString.Invariant($"{"bjpv"[number % 4]}watch{number}");
 
     private void Print(TextWriter output, long expected)

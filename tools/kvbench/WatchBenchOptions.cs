@@ -1,6 +1,6 @@
 namespace KvStore.Bench;
 
-/// <summary>One measurement of how long events take to their watchers.</summary>
+/// <summary>The options for measuring how long events take to reach their watchers.</summary>
 internal sealed record WatchBenchOptions
 {
     public const string Usage = """

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Inspect;
 
-/// <summary>What the storage layer has to say goes to standard error.</summary>
+/// <summary>Writes the storage layer's log messages to standard error.</summary>
 internal sealed class ErrorLogger(TextWriter error) : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;

@@ -3,7 +3,7 @@ using KvStore.Raft;
 
 namespace KvStore.Inspect;
 
-/// <summary>What the command line asks for.</summary>
+/// <summary>The parsed command line.</summary>
 internal sealed record InspectOptions(string Directory, InspectDetail Detail, GroupId? Group, string? KeyFile)
 {
     public const int ExitSound = 0;
@@ -26,7 +26,7 @@ internal sealed record InspectOptions(string Directory, InspectDetail Detail, Gr
         or a missing key
         """;
 
-    /// <summary>Null when there is nothing to do; then the exit status is set.</summary>
+    /// <summary>Returns null and sets the exit status if there is nothing to inspect.</summary>
     public static InspectOptions? Parse(string[] arguments, TextWriter output, TextWriter error, out int exitCode)
     {
         exitCode = ExitUsage;

@@ -42,7 +42,7 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
         }
     }
 
-    /// <summary>The WAL's id as its own files state it; opens the segment files on the way.</summary>
+    /// <summary>Returns the WAL's id as recorded in its files. It also opens the segment files.</summary>
     private ulong? FindId()
     {
         ulong? walId = null;

@@ -3,7 +3,7 @@ using System.Reflection.PortableExecutable;
 
 namespace KvStore.Profile;
 
-/// <summary>All types of the assemblies that ran, by the names that the runtime gives them.</summary>
+/// <summary>Indexes all types of the profiled assemblies by their runtime names.</summary>
 internal sealed class AssemblyIndex : IDisposable
 {
     private readonly List<PEReader> _files = [];
@@ -13,7 +13,7 @@ internal sealed class AssemblyIndex : IDisposable
     {
     }
 
-    /// <summary>Of assemblies with the same name the first counts.</summary>
+    /// <summary>If several assemblies have the same name, the first one is used.</summary>
     public static AssemblyIndex Open(IEnumerable<string> folders)
     {
         var index = new AssemblyIndex();
@@ -23,7 +23,7 @@ internal sealed class AssemblyIndex : IDisposable
         return index;
     }
 
-    /// <summary>The types of that name, of several assemblies at times.</summary>
+    /// <summary>Returns the types with this name, which several assemblies may define.</summary>
     public IReadOnlyList<DefinedType> Find(string name) => _types.TryGetValue(name, out var types) ? types : [];
 
     public void Dispose() => _files.ForEach(file => file.Dispose());

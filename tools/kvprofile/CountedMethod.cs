@@ -2,15 +2,13 @@ using System.Globalization;
 
 namespace KvStore.Profile;
 
-/// <summary>
-/// What the runtime counted in one method, read from the text that <c>DOTNET_WritePGOData</c> makes it write.
-/// </summary>
+/// <summary>The runtime's counts for one method, parsed from the output of <c>DOTNET_WritePGOData</c>.</summary>
 internal sealed record CountedMethod(string Name, string Signature, int IlSize, IReadOnlyList<Probe> Probes)
 {
     private const string NamePrefix = "MethodName: ";
     private const string SignaturePrefix = "Signature: ";
 
-    /// <summary>Below it a method is not worth its place: it ran at the start, or once in a while.</summary>
+    /// <summary>Methods with a lower count ran only at startup or rarely, and are omitted from the profile.</summary>
     private const long CountMin = 200;
 
     private long Total { get; } =
@@ -28,8 +26,8 @@ internal sealed record CountedMethod(string Name, string Signature, int IlSize, 
     }
 
     /// <summary>
-    /// Of each method the record with the largest counts, of several processes and of several instances of a generic
-    /// method, in the order of their names.
+    /// Keeps each method's record with the highest counts, across processes and generic instantiations. The result is
+    /// sorted by name.
     /// </summary>
     public static IEnumerable<CountedMethod> Merge(IEnumerable<CountedMethod> methods) => methods
         .Where(method => method.Total >= CountMin)

@@ -3,19 +3,19 @@ using System.Reflection.PortableExecutable;
 
 namespace KvStore.Profile;
 
-/// <summary>A type where it is defined.</summary>
+/// <summary>A type definition and the assembly that contains it.</summary>
 internal sealed record DefinedType(PEReader File, MetadataReader Reader, string Assembly, TypeDefinition Definition)
 {
     public string Name => Reader.GetString(Definition.Name);
 
     public string Namespace => Reader.GetString(Definition.Namespace);
 
-    /// <summary>The type around it; null for one that stands by itself.</summary>
+    /// <summary>The enclosing type, or null for a top-level type.</summary>
     public DefinedType? Outer =>
         Definition.GetDeclaringType() is { IsNil: false } outer
             ? this with { Definition = Reader.GetTypeDefinition(outer) } : null;
 
-    /// <summary>As the runtime names it: <c>Namespace.Outer+Name</c>.</summary>
+    /// <summary>The name in the runtime's format: <c>Namespace.Outer+Name</c>.</summary>
     public string FullName => Outer is { } outer ? outer.FullName + "+" + Name : Joined(Namespace, Name);
 
     public bool IsValueType =>
@@ -26,7 +26,9 @@ internal sealed record DefinedType(PEReader File, MetadataReader Reader, string 
     public int IlSize(MethodDefinition method) =>
         method.RelativeVirtualAddress == 0 ? 0 : File.GetMethodBody(method.RelativeVirtualAddress).GetILReader().Length;
 
-    /// <summary>The full name of a type that this one's assembly mentions; empty for what has none.</summary>
+    /// <summary>
+    /// Returns the full name of a type that this assembly refers to, or an empty string if it has no name.
+    /// </summary>
     public string NameOf(EntityHandle type)
     {
         if (type.IsNil) return "";

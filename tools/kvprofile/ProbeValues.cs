@@ -1,6 +1,6 @@
 namespace KvStore.Profile;
 
-/// <summary>What the values of a probe are; the runtime's numbers.</summary>
+/// <summary>The type of a probe's values, numbered as in the runtime.</summary>
 internal enum ProbeValues
 {
     None = 0,

@@ -7,16 +7,18 @@ using System.Reflection.PortableExecutable;
 namespace KvStore.Profile;
 
 /// <summary>
-/// A profile as the native compiler reads it (the runtime's MIBC format, 1.0): an assembly whose methods are never run.
-/// <c>AssemblyDictionary</c> names a method for each assembly, whose instructions load one after the other a token of a
-/// profiled method and its probes.
+/// A profile in the MIBC 1.0 format that the native compiler reads, which is an assembly whose methods never run.
+/// <c>AssemblyDictionary</c> lists one method per assembly. That method's instructions load the token of each profiled
+/// method, followed by its probes.
 /// </summary>
 internal sealed class ProfileModule
 {
-    /// <summary>Before each probe: offset, kind, number of values and the kind's own number all follow.</summary>
+    /// <summary>
+    /// The mask before each probe, which says that its offset, kind, value count and kind-specific data all follow.
+    /// </summary>
     private const int AllFields = 0xF;
 
-    /// <summary>A type or method that was seen and cannot be named here; 0 is an empty place.</summary>
+    /// <summary>Marks an observed type or method that cannot be resolved. 0 marks an empty slot.</summary>
     private const int Unknown = 1;
 
     private readonly AssemblyIndex _index;
@@ -64,7 +66,7 @@ internal sealed class ProfileModule
         MethodCount++;
     }
 
-    /// <summary>Writes it compressed; the same methods give the same bytes.</summary>
+    /// <summary>Writes the compressed profile. The same methods always produce the same bytes.</summary>
     public void Save(string path)
     {
         var dictionary = new InstructionEncoder(new BlobBuilder());
@@ -98,8 +100,8 @@ internal sealed class ProfileModule
         _noArguments, _bodies.AddMethodBody(il), default);
 
     /// <summary>
-    /// A method's name may hold dots, of the interface that it implements: the longest type that has such a method is
-    /// meant.
+    /// The name of an explicit interface implementation contains dots, so this chooses the longest type name that has a
+    /// matching method.
     /// </summary>
     private (TypeName Name, DefinedType Type, MethodDefinition Method)? Find(CountedMethod counted)
     {

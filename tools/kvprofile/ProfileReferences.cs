@@ -3,7 +3,9 @@ using System.Reflection.Metadata.Ecma335;
 
 namespace KvStore.Profile;
 
-/// <summary>The types and methods that a profile names. A nil handle stands for what no assembly has.</summary>
+/// <summary>
+/// The types and methods that a profile refers to. A nil handle means that no assembly defines the item.
+/// </summary>
 internal sealed class ProfileReferences
 {
     private const string SharedTypeArgument = "System.__Canon";
@@ -53,7 +55,9 @@ internal sealed class ProfileReferences
             ? _metadata.AddTypeSpecification(_metadata.GetOrAddBlob(signature)) : default(EntityHandle);
     }
 
-    /// <summary>A method of a type; a generic one in the form that reference types share.</summary>
+    /// <summary>
+    /// Returns a reference to a method. A generic method gets the instantiation that reference types share.
+    /// </summary>
     public EntityHandle Method(TypeName name, DefinedType type, MethodDefinition method)
     {
         var parent = name is { Arguments.Count: 0 } ? Reference(type) : Type(name);
@@ -74,7 +78,7 @@ internal sealed class ProfileReferences
     }
 
     /// <summary>
-    /// A method as the runtime names one that a delegate led to: <c>Name|@|Type</c>. Overloads are not told apart.
+    /// Resolves a delegate target in the runtime's format, <c>Name|@|Type</c>. Overloads are not distinguished.
     /// </summary>
     public EntityHandle Method(string text)
     {
@@ -122,7 +126,7 @@ internal sealed class ProfileReferences
             ? Reference(type) : default(EntityHandle);
     }
 
-    /// <summary>False where a type is unknown; what was written then is of no use.</summary>
+    /// <summary>Returns false if a type is unknown. The partial output is then invalid.</summary>
     private bool Encode(TypeName name, BlobBuilder signature)
     {
         if (name.Suffix.EndsWith(']'))

@@ -8,7 +8,7 @@ namespace KvStore.Profile;
 /// </summary>
 internal sealed class SignatureCopy(BlobBuilder target, Func<EntityHandle, EntityHandle> resolve)
 {
-    /// <summary>False where a type is unknown; what was written then is of no use.</summary>
+    /// <summary>Returns false if a type is unknown. The partial output is then invalid.</summary>
     public bool CopyMethod(BlobReader source) => Method(ref source);
 
     private bool Method(ref BlobReader source)

@@ -3,7 +3,7 @@ using System.Reflection.Metadata;
 
 namespace KvStore.Profile;
 
-/// <summary>Writes a method's signature as the runtime does beside its counts, to tell overloads apart.</summary>
+/// <summary>Formats a method's signature as the runtime does in its profile data, to distinguish overloads.</summary>
 internal sealed class SignatureText : ISignatureTypeProvider<string, object?>
 {
     private static readonly SignatureText Instance = new();

@@ -1,13 +1,14 @@
 namespace KvStore.Profile;
 
 /// <summary>
-/// A type as the runtime names it: <c>Outer`1+Inner[Argument,Argument]</c>, with <c>[Argument, Assembly, Version=…]</c>
-/// and <c>, Assembly, Version=…</c> where it names assemblies.
+/// A type name in the runtime's format: <c>Outer`1+Inner[Argument,Argument]</c>. Assembly-qualified names use
+/// <c>[Argument, Assembly, Version=…]</c> and <c>, Assembly, Version=…</c>.
 /// </summary>
-/// <param name="Name">Namespace, outer types and name, without arguments.</param>
-/// <param name="Assembly">The assembly's simple name, where it is given.</param>
-/// <param name="Suffix">What it is of the type: empty, or arrays, pointers and references, innermost first: <c>[]</c>,
-/// <c>[,]</c>, <c>*</c>, <c>&amp;</c>.</param>
+/// <param name="Name">The namespace, enclosing types and name, without type arguments.</param>
+/// <param name="Assembly">The assembly's simple name, if the text has one.</param>
+/// <param name="Suffix">
+/// Any array, pointer and reference modifiers, innermost first: <c>[]</c>, <c>[,]</c>, <c>*</c>, <c>&amp;</c>.
+/// </param>
 internal sealed record TypeName(string Name, string? Assembly, IReadOnlyList<TypeName> Arguments, string Suffix)
 {
     public static TypeName Parse(string text)
@@ -49,7 +50,7 @@ internal sealed record TypeName(string Name, string? Assembly, IReadOnlyList<Typ
         return inner;
     }
 
-    /// <summary>The first word after the comma; the rest, version and key, is passed over.</summary>
+    /// <summary>Returns the first word after the comma, and skips the version and the public key.</summary>
     private static string? ParseAssembly(string text, ref int at)
     {
         if (at >= text.Length || text[at] != ',') return null;

@@ -3,7 +3,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>When RunAsync runs its body again, and when it does not.</summary>
+/// <summary>Tests the conditions under which RunAsync retries its body.</summary>
 public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
 {
     [Theory]

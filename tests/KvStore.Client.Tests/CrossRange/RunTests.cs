@@ -4,7 +4,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>What the body of RunAsync can do when nothing conflicts with it.</summary>
+/// <summary>Tests the operations of a RunAsync body when there are no conflicts.</summary>
 public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
 {
     /// <summary>Two of the keys are adjacent, which leaves no room for an interval between them.</summary>

@@ -1,9 +1,9 @@
 namespace KvStore.Client.Tests.Fakes;
 
 /// <summary>
-/// The machine's clocks for a client. A test puts the monotonic one forward, so that what is due in hours is due now,
-/// and no machine is too slow for it. It goes on by itself all the same: what happens to fail is tried again after its
-/// pause. The wall clock stays where it is, off by what the test says.
+/// The system clocks, with offsets. A test advances the monotonic clock to make distant deadlines due at once,
+/// regardless of the machine's speed. That clock also keeps running, so retries still happen after their backoff. The
+/// wall clock is not advanced, and has a fixed offset that the test chooses.
 /// </summary>
 internal sealed class ClientClock(TimeSpan wallClockOff = default) : TimeProvider
 {
@@ -82,7 +82,7 @@ internal sealed class ClientClock(TimeSpan wallClockOff = default) : TimeProvide
         {
             lock (_owner._gate)
             {
-                // It was changed after this had been under way, or is a moment early by this clock.
+                // The timer may have been changed after this callback was queued, or may have fired slightly early.
                 if (!_owner._set.Contains(this)) return;
                 if (_due > _owner.GetTimestamp())
                 {

@@ -6,23 +6,23 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Client.Tests.Fakes;
 
-/// <summary>What becomes of a keep-alive.</summary>
+/// <summary>The fake node's response to a keep-alive.</summary>
 internal enum Renewal
 {
     Granted,
-    /// <summary>No answer ever.</summary>
+    /// <summary>The node never responds.</summary>
     Silence,
-    /// <summary>The lease was revoked or has ended.</summary>
+    /// <summary>The lease was revoked or has expired.</summary>
     Ended,
 }
 
-/// <summary>Leases of which the test decides what happens to them. It answers on every node.</summary>
+/// <summary>A fake lease service on every node, whose responses the test controls.</summary>
 internal sealed class FakeLeases : Lease.LeaseBase
 {
     private readonly Channel<Asked> _asked = Channel.CreateUnbounded<Asked>();
     private ulong _last;
 
-    /// <summary>A keep-alive that has come; the node answers when the test says how.</summary>
+    /// <summary>A received keep-alive. The node responds when the test chooses the response.</summary>
     internal sealed record Asked(IReadOnlyList<ulong> Leases)
     {
         private readonly TaskCompletionSource<Renewal> _answer =

@@ -12,11 +12,11 @@ public enum Fate
     Normal,
     /// <summary>The stream or call breaks after the operations took effect.</summary>
     BreakAfterApply,
-    /// <summary>The stream or call breaks before.</summary>
+    /// <summary>The stream or call breaks before the operations take effect.</summary>
     BreakBeforeApply,
-    /// <summary>No answer ever.</summary>
+    /// <summary>The node never responds.</summary>
     Silence,
-    /// <summary>Applied; the answer says that the outcome is unknown.</summary>
+    /// <summary>The operations are applied, but the response reports an unknown outcome.</summary>
     UnknownAfterApply,
     Exhausted,
     /// <summary>Refused before it is proposed, because the node's map has too low a cluster version.</summary>
@@ -26,14 +26,14 @@ public enum Fate
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
 internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
 {
-    /// <summary>Far more than a client pauses by itself after its first attempts.</summary>
+    /// <summary>Much longer than the client's own backoff after its first attempts.</summary>
     public const uint RetryAfterMilliseconds = 200;
 
     private readonly ConcurrentQueue<Fate> _fates = new();
 
     public ulong Id => id;
 
-    /// <summary>It has not reached the revision at which a scan began.</summary>
+    /// <summary>Whether the node has not yet reached the revision at which a scan began.</summary>
     public bool IsBehind { get; set; }
 
     /// <summary>Called after each batch was applied.</summary>
@@ -45,13 +45,13 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
 
     public ConcurrentBag<Batch> Seen { get; } = [];
 
-    /// <summary>The callers' spans that requests named.</summary>
+    /// <summary>The trace parents that requests carried.</summary>
     public ConcurrentBag<string?> TraceParents { get; } = [];
 
-    /// <summary>Grows when something has come that gets no answer.</summary>
+    /// <summary>Released once for each request that gets no response.</summary>
     public SemaphoreSlim Silenced { get; } = new(0);
 
-    /// <summary>The fates of the next batches or unary operations; after them all is normal.</summary>
+    /// <summary>Sets the outcomes of the next batches or unary operations. Later ones are handled normally.</summary>
     public void Next(params Fate[] fates)
     {
         foreach (var fate in fates) _fates.Enqueue(fate);

@@ -6,8 +6,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Tests.Fakes;
 
 /// <summary>
-/// What a cluster would have replicated: keys, ranges, sessions. Applies a write once per write id, and counts how
-/// often it did.
+/// The state that a real cluster would replicate: keys, ranges and sessions. It applies each write id once, and counts
+/// the applied writes.
 /// </summary>
 internal sealed class FakeState
 {
@@ -48,7 +48,7 @@ internal sealed class FakeState
 
     public int SessionsOpened { get; private set; }
 
-    /// <summary>The greatest of the lowest awaited sequences that requests carried.</summary>
+    /// <summary>The highest value of the lowest awaited sequence number in any request.</summary>
     public ulong LowestAwaitedMax { get; private set; }
 
     public ulong LeaderOf(ulong group)
@@ -185,7 +185,9 @@ internal sealed class FakeState
         return result;
     }
 
-    /// <summary>Compares of existence and of values, puts, gets and deletes of one key each.</summary>
+    /// <summary>
+    /// Runs a transaction. Supports existence and value comparisons, and single-key puts, gets and deletes.
+    /// </summary>
     private TransactionResponse Run(TransactionRequest request, ResponseHeader header)
     {
         var holds =

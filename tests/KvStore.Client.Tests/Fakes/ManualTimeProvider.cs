@@ -41,7 +41,7 @@ internal sealed class ManualTimeProvider : TimeProvider
     }
 
     /// <summary>
-    /// Completes when a timer is set for exactly this time: what set it has seen the clock as it stands.
+    /// Completes when a timer is set for exactly this time, which shows that its owner has read the current time.
     /// </summary>
     public Task UntilTimerIsSetAsync(TimeSpan due)
     {
@@ -54,10 +54,7 @@ internal sealed class ManualTimeProvider : TimeProvider
         }
     }
 
-    /// <summary>
-    /// The process stands still for a time when it is about to set a timer of this length, after it has looked at the
-    /// clock for it.
-    /// </summary>
+    /// <summary>Simulates a process pause between reading the clock and setting a timer of this length.</summary>
     public void StandStillBeforeTimer(TimeSpan dueTime, TimeSpan time)
     {
         lock (_gate) _standstill = (dueTime, time);

@@ -8,7 +8,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
 {
     private const string Key = "key";
 
-    /// <summary>So long that no real delay changes their order.</summary>
+    /// <summary>These round trips are so long that no real delay can change their order.</summary>
     private static readonly TimeSpan Middle = TimeSpan.FromMinutes(1), Far = TimeSpan.FromMinutes(3);
 
     private readonly DistantNode[] _links = [new(), new(), new()];

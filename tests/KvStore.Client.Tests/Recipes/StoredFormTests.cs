@@ -3,7 +3,7 @@ using KvStore.Client.Recipes;
 
 namespace KvStore.Client.Tests.Recipes;
 
-/// <summary>What recipes store is read by other versions: the forms stay.</summary>
+/// <summary>Other releases read what the recipes store, so the stored formats must not change.</summary>
 public sealed class StoredFormTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using KvStore.Client.Internal.Recipes;
 
 namespace KvStore.Client.Tests.Recipes;
 
-/// <summary>Ids of one worker: only of reserved times, each once, growing.</summary>
+/// <summary>A worker's ids must be unique, increasing, and within the time spans that it has reserved.</summary>
 public sealed class UniqueIdSequenceTests
 {
     [Fact]

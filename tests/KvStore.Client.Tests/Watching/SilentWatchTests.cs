@@ -3,7 +3,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.Watching;
 
-/// <summary>How long a watch waits for an update before it tries another node.</summary>
+/// <summary>Tests how long a watch waits for an update before it tries another node.</summary>
 public sealed class SilentWatchTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Client;
 
-/// <summary>The way from the SDK, and from node to node.</summary>
+/// <summary>Tests the channel that connects the SDK to a node, and nodes to each other.</summary>
 public sealed class NodeChannelTests
 {
     private static readonly GetRequest Get = new() { Key = ByteString.CopyFromUtf8("a") };
@@ -17,14 +17,14 @@ public sealed class NodeChannelTests
         var node = new SingleNode();
         using var channel = NodeChannel.Open(node.Endpoint);
         var client = new Kv.KvClient(channel);
-        // Each failure would double a back-off.
+        // If the channel had a backoff, each failure would double it.
         for (var i = 0; i < 6;
              i++)
             await Expect.StatusAsync(StatusCode.Unavailable, () => client.GetAsync(Get).ResponseAsync);
         await node.InitializeAsync();
         await client.GetAsync(Get).ResponseAsync.Soon();
         await node.StopAsync();
-        // The stock client names a connection that is just being closed either way.
+        // The standard client reports a closing connection with either status code.
         var gone = await Assert.ThrowsAsync<RpcException>(() => client.GetAsync(Get).ResponseAsync.Soon());
         Assert.True(gone.StatusCode is StatusCode.Unavailable or StatusCode.Internal, gone.Status.ToString());
         await node.InitializeAsync();

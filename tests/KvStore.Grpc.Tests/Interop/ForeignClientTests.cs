@@ -2,7 +2,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Interop;
 
-/// <summary>A node as programs in other languages see it, which are generated from its .proto files.</summary>
+/// <summary>Tests a node with clients in other languages, which are generated from its .proto files.</summary>
 public sealed class ForeignClientTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const int PythonChecks = 17;

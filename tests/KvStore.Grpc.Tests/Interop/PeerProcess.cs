@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace KvStore.Grpc.Tests.Interop;
 
 /// <summary>
-/// A process of a peer with a folder of its own under the system's temporary one; both are gone after disposal.
+/// A peer's process with its own temporary directory. Disposal stops the process and deletes the directory.
 /// </summary>
 internal sealed class PeerProcess : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class PeerProcess : IAsyncDisposable
 
     public string Folder { get; }
 
-    /// <summary>All that it wrote so far.</summary>
+    /// <summary>The output of the process so far.</summary>
     public string Output
     {
         get
@@ -57,7 +57,9 @@ internal sealed class PeerProcess : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>The first line that holds a text; fails when the process ends without it.</summary>
+    /// <summary>
+    /// Returns the first line that contains the text, and fails if the process exits without printing one.
+    /// </summary>
     public Task<string> LineWithAsync(string text)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);

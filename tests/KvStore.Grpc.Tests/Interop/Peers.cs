@@ -2,16 +2,16 @@ using System.Diagnostics;
 
 namespace KvStore.Grpc.Tests.Interop;
 
-/// <summary>Where the peers are, and whether they are there.</summary>
+/// <summary>Locates the peers, and checks whether they are installed.</summary>
 internal static class Peers
 {
-    /// <summary>Debian's own interpreter: the one on PATH may be another, without Debian's packages.</summary>
+    /// <summary>Debian's interpreter. The one on the PATH may be another, which lacks Debian's packages.</summary>
     public const string Python = "/usr/bin/python3";
 
-    /// <summary>The tests' source, with the scripts.</summary>
+    /// <summary>The source directory of these tests, which contains the scripts.</summary>
     public static string TestFolder { get; } = FindTestFolder();
 
-    /// <summary>What everybody generates clients from.</summary>
+    /// <summary>The directory of the .proto files from which clients are generated.</summary>
     public static string Protos { get; } =
         Path.GetFullPath(Path.Combine(TestFolder, "..", "..", "src", "KvStore.Protocol", "Protos"));
 
@@ -34,7 +34,9 @@ internal static class Peers
             ? $"@grpc/grpc-js is not installed in {NodeModules}"
         : null);
 
-    /// <summary>Null when the test is to run; a required peer that is absent fails in <see cref="Require"/>.</summary>
+    /// <summary>
+    /// Returns null if the test should run. A required peer that is missing fails in <see cref="Require"/>.
+    /// </summary>
     public static string? ReasonToSkip(Peer peer) =>
         Required || Missing(peer) is not { } missing
             ? null : $"{missing}; run tests/KvStore.Grpc.Tests/Interop/install-peers.sh as root";

@@ -5,7 +5,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Server;
 
-/// <summary>Requests that break the protocol get a definite status, and the connection goes on.</summary>
+/// <summary>Requests that violate the protocol get a definite status, and the connection stays usable.</summary>
 public sealed class BadRequestTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const int MessageLimit = 4 << 20;

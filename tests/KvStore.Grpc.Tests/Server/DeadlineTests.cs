@@ -8,9 +8,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Grpc.Tests.Server;
 
 /// <summary>
-/// What a node says of a call that its deadline ends before it was proposed. That the outcome of a proposed write is
-/// unknown is shown by the server's own tests, on a disk that stands still. The client is one that ends no call by
-/// itself.
+/// Tests a node's response when a call's deadline expires before the call is proposed. The client here never cancels a
+/// call itself. The server's own tests use a stalled disk to show that a proposed write has an unknown outcome.
 /// </summary>
 public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
 {
@@ -37,7 +36,7 @@ public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_write_that_found_no_leader_in_its_time_was_definitely_not_proposed()
     {
-        // The first of two founders: it never has a leader.
+        // Only one of two initial members runs, so it never has a leader.
         var alone = new SingleNode();
         alone.Options = alone.Options with
         {
@@ -59,7 +58,7 @@ public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
             await server.StartAsync(CancellationToken.None);
             using var client = new RawClient(alone.Endpoint);
             var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("100m")).Soon();
-            // The deadline ends the call, or the node that has just looked for a leader once more.
+            // Either the deadline expires, or the node fails the call after another attempt to find a leader.
             Assert.True(
                 refused.Error is { Code: ErrorCode.DeadlineExceeded or ErrorCode.Unavailable, OutcomeUnknown: false },
                 $"{refused}");

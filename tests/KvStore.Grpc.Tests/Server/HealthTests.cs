@@ -9,7 +9,7 @@ using static Grpc.Health.V1.HealthCheckResponse.Types;
 
 namespace KvStore.Grpc.Tests.Server;
 
-/// <summary>The standard health service, as load balancers and Kubernetes probes ask it.</summary>
+/// <summary>Tests the standard gRPC health service, as load balancers and Kubernetes probes use it.</summary>
 public sealed class HealthTests
 {
     [Fact]

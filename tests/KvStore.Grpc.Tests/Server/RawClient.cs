@@ -8,8 +8,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Grpc.Tests.Server;
 
 /// <summary>
-/// Sends to kvstore.v1.Kv what no gRPC client would, ends no call at a deadline by itself, and counts the connections
-/// that it takes.
+/// Sends requests to kvstore.v1.Kv that no gRPC client would send. It never cancels a call at its deadline, and counts
+/// the connections that it opens.
 /// </summary>
 internal sealed class RawClient : IDisposable
 {

@@ -2,6 +2,6 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Grpc.Tests.Server;
 
-/// <summary>What came back; null where a field is missing.</summary>
-/// <param name="Error">Of the trailer <c>kvstore-error-bin</c>.</param>
+/// <summary>A raw response. Missing fields are null.</summary>
+/// <param name="Error">The content of the trailer <c>kvstore-error-bin</c>.</param>
 internal sealed record RawResponse(int HttpStatus, string? GrpcStatus, string? GrpcMessage, Error? Error, byte[] Body);

@@ -6,7 +6,7 @@ using V1Alpha = Grpc.Reflection.V1Alpha;
 
 namespace KvStore.Grpc.Tests.Server;
 
-/// <summary>What tools such as grpcurl do to list and describe the services of a node.</summary>
+/// <summary>Tests the calls with which tools such as grpcurl list and describe a node's services.</summary>
 public sealed class ReflectionTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private static readonly string[] Services =
@@ -33,8 +33,7 @@ public sealed class ReflectionTests(SingleNode node) : IClassFixture<SingleNode>
 
         foreach (var service in Services)
         {
-            // The first file is the one with the service; those that it imports come with it, in any order, or are
-            // asked for by name.
+            // The first file defines the service. Its imports either follow in any order, or are requested by name.
             var files = new Dictionary<string, FileDescriptorProto>();
             var wanted =
                 new Queue<V1.ServerReflectionRequest>(

@@ -14,14 +14,14 @@ using Reflection = Grpc.Reflection.V1;
 namespace KvStore.Grpc.Tests.Server;
 
 /// <summary>
-/// Streams last as long as their callers like: many on one connection, idle or not, until the node stops.
+/// Streams stay open until the caller closes them or the node stops, even if they are idle or share a connection.
 /// </summary>
 public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const int StreamsOfAConnection = 1024;
     private static readonly SessionRequest Ask = new()
     {
-        // A route that nobody has: it is answered at once, with an error.
+        // No node serves this route, so the batch is answered at once with an error.
         Batches =
         {
             new Batch
@@ -35,7 +35,7 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_connection_carries_1024_sessions_at_once()
     {
-        // One connection and no other: a stream too many would wait for ever.
+        // The channel has only one connection, so a stream beyond its limit would wait forever.
         using var channel =
             GrpcChannel.ForAddress(node.Endpoint,
                 new GrpcChannelOptions
@@ -56,7 +56,8 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         using var session = new Kv.KvClient(channel).Session();
         await AnsweredAsync(session);
 
-        // The guard ends a unary call whose message does not come, begun after the session fell idle.
+        // The server cancels a unary call whose message never arrives. This call starts after the session has become
+        // idle.
         using var client = new RawClient(node.Endpoint);
         var stalled = new StalledContent();
         await Assert.ThrowsAnyAsync<Exception>(async () =>
@@ -72,7 +73,7 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task A_node_that_stops_waits_for_none_of_its_streams()
     {
         var stopping = new SingleNode();
-        // It would wait for ever for a stream that does not end with it.
+        // Stopping the server would hang if any stream stayed open.
         await using var server = new KvStoreServer(stopping.Options, NullLoggerFactory.Instance)
         {
             ClientDrainTimeout = Timeout.InfiniteTimeSpan,
@@ -113,7 +114,7 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal(7u, Assert.Single((await Expect.NextAsync(session.ResponseStream)).Results).Id);
     }
 
-    /// <summary>The beginning of a message, and never the rest.</summary>
+    /// <summary>Sends the start of a message, and then stalls.</summary>
     private sealed class StalledContent : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)

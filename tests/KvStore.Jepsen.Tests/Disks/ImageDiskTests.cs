@@ -41,7 +41,7 @@ public sealed class ImageDiskTests
     }
 }
 
-/// <summary>A test that mounts file systems: skipped, with the reason, where it may not.</summary>
+/// <summary>A test that mounts file systems. It is skipped, with the reason, if it lacks the permission.</summary>
 internal sealed class RootFactAttribute : FactAttribute
 {
     public RootFactAttribute()

@@ -6,7 +6,7 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Tests.Network;
 
-/// <summary>Two nodes that are only listening sockets, with the proxies before them.</summary>
+/// <summary>The two nodes are only listening sockets behind the proxies.</summary>
 public sealed class ProxyNetworkTests : IAsyncLifetime
 {
     private static readonly byte[] Ping = [1, 2, 3];
@@ -97,7 +97,7 @@ public sealed class ProxyNetworkTests : IAsyncLifetime
         Assert.NotEqual(_block[0], other[0]);
     }
 
-    // Length, checksum (which proxies leave to the nodes), cluster id, node id.
+    // A greeting consists of the length, a checksum that proxies do not verify, the cluster id and the node id.
     private static byte[] Greeting(byte from)
     {
         byte[] body = [0x0A, 2, 7, 7, 0x10, from, 0x1A, 1, 5];

@@ -9,8 +9,8 @@ public sealed class HaltTests
     private const int Rounds = 200;
 
     /// <summary>
-    /// A power cut copies the disk right after it: what a node acknowledged after the copy would be gone without any
-    /// fault of its own.
+    /// A power cut copies the disk right after the halt. A write that the node acknowledged after the copy would be
+    /// reported as lost, although the node is correct.
     /// </summary>
     [Fact]
     public async Task A_halted_node_does_nothing_any_more()
@@ -19,7 +19,7 @@ public sealed class HaltTests
         var home = Directory.CreateTempSubdirectory("halt-");
         try
         {
-            // A program that never rests stands for the server.
+            // A program in a busy loop takes the place of the server.
             var busy = Path.Combine(home.FullName, "server");
             await File.WriteAllTextAsync(busy, "#!/bin/sh\nwhile :; do :; done\n");
             File.SetUnixFileMode(busy, UnixFileMode.UserRead | UnixFileMode.UserExecute);

@@ -4,14 +4,16 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Tests.Workloads;
 
 /// <summary>
-/// The definition of linearizability, and nothing else: some order of the operations that respects real time explains
-/// every answer.
+/// Applies the definition of linearizability directly: some order of the operations that respects real time must
+/// explain every response.
 /// </summary>
 internal static class BruteForce
 {
-    /// <param name="entries">Few. Failed ones are left out; those of unknown outcome may be left out.</param>
-    /// <param name="start">The first state.</param>
-    /// <param name="step">The state after an operation; null: it cannot have given its answer.</param>
+    /// <param name="entries">
+    /// A short history. Failed operations are omitted, and those with an unknown outcome may be omitted.
+    /// </param>
+    /// <param name="start">The initial state.</param>
+    /// <param name="step">Returns the state after an operation, or null if its response is impossible.</param>
     public static bool IsLinearizable<TState>(IReadOnlyList<Entry> entries, TState start,
         Func<TState, Entry, TState?> step) where TState : class =>
         CanPlace([.. entries.Where(e => e.Outcome != Outcome.Failed)], start, step);

@@ -66,7 +66,7 @@ public sealed class CounterHistoryTests : IDisposable
         Assert.Equal(2, seen.Count);
     }
 
-    // The state is the number, "0" for a counter that is not there.
+    // The state is the counter's value, which is "0" if the counter does not exist.
     private static string? Step(string state, Entry entry)
     {
         var value = long.Parse(state, System.Globalization.CultureInfo.InvariantCulture);

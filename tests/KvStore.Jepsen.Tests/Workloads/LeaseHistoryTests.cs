@@ -6,7 +6,7 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Tests.Workloads;
 
 /// <summary>
-/// The check of the lease workload on histories known to be good and known to be broken. Times in seconds.
+/// Runs the lease workload's checker on histories that are known to be valid or invalid. Times are in seconds.
 /// </summary>
 public sealed class LeaseHistoryTests : IDisposable
 {
@@ -80,7 +80,7 @@ public sealed class LeaseHistoryTests : IDisposable
         return LeaseHistory.Judge(_file, CancellationToken.None).Verdict;
     }
 
-    /// <summary>For ten seconds.</summary>
+    /// <summary>Returns a grant with a TTL of ten seconds.</summary>
     private static Entry Granted(double call, double end) =>
         Entry(LeaseHistory.Grant, call, end, "1") with { In = 10_000 };
 

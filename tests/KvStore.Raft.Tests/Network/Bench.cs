@@ -1,8 +1,7 @@
 namespace KvStore.Raft.Tests.Network;
 
 /// <summary>
-/// One replica, number 1 of a group, whose peers are played by the test; its disk answers at once unless told
-/// otherwise.
+/// Runs replica 1 of a group, while the test acts as its peers. By default, disk writes complete at once.
 /// </summary>
 internal sealed class Bench
 {
@@ -35,7 +34,7 @@ internal sealed class Bench
         return Drain();
     }
 
-    /// <summary>Delivers a message and returns all that the replica sends until it is quiet.</summary>
+    /// <summary>Delivers a message, and returns all messages that the replica sends until it is idle.</summary>
     public List<RaftMessage> Step(RaftMessage message)
     {
         Node.Step(message, Now);
@@ -52,7 +51,9 @@ internal sealed class Bench
         return sent;
     }
 
-    /// <summary>Lets the promise of the start expire and brings the replica into a role.</summary>
+    /// <summary>
+    /// Waits out the period after startup in which the replica refuses to vote, and moves it into a role.
+    /// </summary>
     public void Become(RaftRole role, bool sync = true)
     {
         Advance(500);

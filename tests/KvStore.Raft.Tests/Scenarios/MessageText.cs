@@ -2,7 +2,7 @@ using System.Text;
 
 namespace KvStore.Raft.Tests.Scenarios;
 
-/// <summary>How scripts show messages and entries.</summary>
+/// <summary>Formats messages and entries for scenario scripts.</summary>
 internal static class MessageText
 {
     public static string Of(RaftMessage m)

@@ -168,7 +168,7 @@ internal sealed class Scenario
         _shown[replica.Id] = (RaftRole.Follower, replica.Node.Term);
     }
 
-    /// <summary>Lets all promises expire and makes one replica leader, without showing how.</summary>
+    /// <summary>Lets all leader leases expire and elects one replica, without printing the messages.</summary>
     private void Elect(ReplicaId id)
     {
         var before = _output.Length;
@@ -180,8 +180,8 @@ internal sealed class Scenario
     }
 
     /// <summary>
-    /// Exchanges votes only, without showing them, among all or the given replicas: the new leader has sent nothing
-    /// yet.
+    /// Delivers only the vote messages among all or the given replicas, without printing them. Nothing else from the
+    /// new leader is delivered yet.
     /// </summary>
     private void Win(IReadOnlyList<ReplicaId> ids)
     {
@@ -238,8 +238,8 @@ internal sealed class Scenario
     }
 
     /// <summary>
-    /// Takes messages off the wire: <c>1->2</c>, <c>*->2</c> or <c>1->*</c>, then perhaps a kind, then perhaps how
-    /// many.
+    /// Removes messages from the network. The arguments are <c>1->2</c>, <c>*->2</c> or <c>1->*</c>, an optional
+    /// message kind, and an optional count.
     /// </summary>
     private List<RaftMessage> Take(string[] a)
     {
@@ -276,7 +276,7 @@ internal sealed class Scenario
         foreach (var target in ready.SnapshotsToSend)
         {
             Show($"{replica.Id}: needs to send a snapshot to {target}");
-            // With this every new replica begins; scripts about something else need not ask for it.
+            // Every new replica starts with a snapshot, so it is sent without a command in the script.
             if (_replicas[target].Node.Configuration.Equals(Configuration.Empty)) SendSnapshot(replica, target, []);
         }
         replica.ReadStates.Clear();

@@ -12,8 +12,8 @@ public class ElectionCheckTests
     private readonly Candidacy _first, _second;
 
     /// <summary>
-    /// Two leaders, one after the other: the first one wins with token 5 at 2 s and resigns at 10 s, the second one
-    /// wins with token 8 at 12 s.
+    /// Sets up two successive leaders. The first wins with token 5 at 2 s and resigns at 10 s. The second wins with
+    /// token 8 at 12 s.
     /// </summary>
     public ElectionCheckTests()
     {

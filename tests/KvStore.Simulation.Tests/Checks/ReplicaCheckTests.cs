@@ -3,7 +3,7 @@ using KvStore.Simulation.Checks;
 
 namespace KvStore.Simulation.Tests.Checks;
 
-/// <summary>Each rule of Raft finds what breaks it, and nothing in what does not.</summary>
+/// <summary>Each check of a Raft invariant must report a violation, and must accept correct behaviour.</summary>
 public class ReplicaCheckTests
 {
     private static readonly GroupId Group = new(1);

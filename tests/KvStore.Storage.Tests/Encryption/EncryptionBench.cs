@@ -18,7 +18,7 @@ internal static class EncryptionBench
         return disk;
     }
 
-    /// <summary>Starts as a node does that has both master keys available.</summary>
+    /// <summary>Opens the directory like a node that has both master keys available.</summary>
     public static EncryptedFileSystem Start(MemoryFileSystem disk, MasterKey? key, Random random)
     {
         disk.SyncDirectory(Data);

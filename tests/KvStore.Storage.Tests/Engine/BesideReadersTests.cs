@@ -6,8 +6,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Readers beside the apply thread, which writes, compacts and checkpoints, and a background worker, which reclaims:
-/// every answer is one that the known writes allow.
+/// Readers run concurrently with the apply thread, which writes, compacts and checkpoints, and with a background
+/// worker, which reclaims space. Every result must be consistent with the known writes.
 /// </summary>
 public sealed class BesideReadersTests
 {

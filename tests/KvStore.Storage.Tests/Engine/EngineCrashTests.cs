@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Power cuts at every disk operation of a workload with checkpoints, compaction, reclaim and snapshot installs: what
-/// is recovered is exactly the last completed checkpoint, or the one that was being completed.
+/// Cuts the power at every disk operation of a workload with checkpoints, compaction, reclamation and snapshot
+/// installs. Recovery must yield exactly the last completed checkpoint, or the one that was in progress.
 /// </summary>
 public sealed class EngineCrashTests
 {
@@ -29,8 +29,7 @@ public sealed class EngineCrashTests
                 var recovered = run.CheckRecovered(survivor);
                 // The stored index is durable before its checkpoint is, so no crash makes a start rebuild it.
                 Assert.Empty(run.Log.Take());
-                // It crashes again soon after: recovery itself, and the first checkpoint after it, find what the first
-                // crash left.
+                // A second crash follows soon, to interrupt recovery or the first checkpoint after it.
                 survivor.StopAtOperation = survivor.OperationCount + 1 + (stop * 7 + (long)seed * 5) % 23;
                 var second = new Run(_writes, survivor, recovered, isPaged);
                 second.WorkUntilStopped(steps: 8);
@@ -56,7 +55,7 @@ public sealed class EngineCrashTests
         }
     }
 
-    /// <summary>One life of a process on a file system that stops at some operation.</summary>
+    /// <summary>One run of a process, on a file system that stops at a chosen operation.</summary>
     private sealed class Run(KnownWrites writes, MemoryFileSystem fileSystem, string? completed, bool isPaged)
     {
         private readonly MemoryRecordStoreFactory _factory = new(fileSystem, isPaged ? TinyIndexBudget.Create() : null);
@@ -70,7 +69,7 @@ public sealed class EngineCrashTests
 
         public RecordedLog Log { get; } = new();
 
-        /// <summary>True when nothing stopped it.</summary>
+        /// <summary>Returns true if all steps completed before the file system stopped.</summary>
         public bool WorkUntilStopped(int steps)
         {
             try
@@ -87,7 +86,9 @@ public sealed class EngineCrashTests
             }
         }
 
-        /// <summary>Opens what a crash left, and compares it with the checkpoints that may be there.</summary>
+        /// <summary>
+        /// Opens the store after a crash, and compares it with the checkpoints that may have survived.
+        /// </summary>
         public string? CheckRecovered(MemoryFileSystem survivor)
         {
             var factory = new MemoryRecordStoreFactory(survivor, isPaged ? TinyIndexBudget.Create() : null);
@@ -134,7 +135,7 @@ public sealed class EngineCrashTests
             RangeStore range;
             using (var snapshot = _range!.Snapshot(null, SnapshotHistory.All))
             {
-                // The same data under a stay of its own, as a range that was moved away and back.
+                // The same data gets a new incarnation, like a range that was moved away and back.
                 range = install.Store.CreateRange(
                     snapshot.Description with
                     {

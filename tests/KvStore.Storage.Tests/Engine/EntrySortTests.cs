@@ -10,8 +10,8 @@ public sealed class EntrySortTests
     }
 
     /// <summary>
-    /// Few different bytes, zeros among them: keys that begin others, that share much, and that differ only in how many
-    /// zeros they end with.
+    /// The keys use few distinct bytes, including zero. Some are therefore prefixes of others, share long prefixes, or
+    /// differ only in their trailing zeros.
     /// </summary>
     [Theory]
     [InlineData(0), InlineData(1), InlineData(2), InlineData(3000)]

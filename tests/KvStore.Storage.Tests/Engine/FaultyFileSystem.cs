@@ -4,34 +4,34 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// The real file system, on which syncs of directories or of the record log fail, space runs out, and every read of the
-/// log waits for the disk, when asked to.
+/// Wraps the real file system. On request, it fails syncs of directories or of the record log, runs out of space, or
+/// treats every read of the log as a page cache miss.
 /// </summary>
 internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
 {
     public bool FailSyncs { get; set; }
     public bool FailLogSyncs { get; set; }
-    /// <summary>Syncs of the record log wait for it.</summary>
+    /// <summary>Syncs of the record log block until this event is set.</summary>
     public ManualResetEventSlim LogSyncsMayEnd { get; } = new(true);
-    /// <summary>Reads of the record log that the disk is asked for wait for it.</summary>
+    /// <summary>Disk reads of the record log block until this event is set.</summary>
     public ManualResetEventSlim LogReadsMayEnd { get; } = new(true);
-    /// <summary>How often the disk was asked for a part of the record log.</summary>
+    /// <summary>The number of disk reads of the record log.</summary>
     public int LogReads;
-    /// <summary>How much of the record log was read, from the disk or from the page cache.</summary>
+    /// <summary>The bytes that were read from the record log, from the disk or from the page cache.</summary>
     public long LogBytesRead;
-    /// <summary>So many of the next reads of the record log that the disk is asked for fail.</summary>
+    /// <summary>The number of upcoming disk reads of the record log that fail.</summary>
     public int FailingLogReads;
     /// <summary>The free space to report, or null for that of the real disk.</summary>
     public long? FreeBytes { get; set; }
     public bool NothingIsCached { get; set; }
     /// <summary>The part of the path that identifies the files whose reads and syncs are controlled.</summary>
     public string WatchedFiles { get; set; } = "/hlog.log.";
-    /// <summary>A thread of the runtime's pool waited for the disk of the record log.</summary>
+    /// <summary>Whether a thread pool thread has blocked on disk I/O of the record log.</summary>
     public volatile bool PoolThreadWaited;
     public Action? BeforeDirectorySync { get; set; }
     /// <summary>Runs before each rename, deletion and directory sync, and each write and sync of the log.</summary>
     public Action? BeforeChange { get; set; }
-    /// <summary>Runs before each read of the record log that the disk is asked for.</summary>
+    /// <summary>Runs before each disk read of the record log.</summary>
     public Action? BeforeLogRead { get; set; }
     /// <summary>The files of the record log that are open, with their paths.</summary>
     public ConcurrentDictionary<IFile, string> OpenLogFiles { get; } = new();

@@ -30,7 +30,7 @@ public sealed class GroupStoreTests
             Assert.Equal(2ul, range.Revision.Value);
             Assert.Equal("1", Get(range, "a"));
             Assert.Equal("2", Get(range, "b"));
-            // The Raft log writes it again under the same id.
+            // Replaying the Raft log writes the record again under the same id.
             Put(range, "a", "3", 3);
             Assert.Equal("3", Get(range, "a"));
             Assert.Equal("1", Get(range, "a", 2));
@@ -60,7 +60,7 @@ public sealed class GroupStoreTests
         Assert.Equal("v", Get(range, "k"));
     }
 
-    /// <summary>The pool's threads may all stand waiting for reads: none of them must be needed for one.</summary>
+    /// <summary>All thread pool threads may be blocked on reads, so completing a read must not require one.</summary>
     [Theory, InlineData("memory", false), InlineData("faster", false), InlineData("faster", true)]
     public async Task Many_keys_are_read_as_one_is_from_the_disk_too(string kind, bool isCold)
     {
@@ -68,7 +68,7 @@ public sealed class GroupStoreTests
         using var store = twins.Open();
         var range = store.CreateRange(One);
         ulong revision = 0;
-        // Far more than the store keeps in memory.
+        // This is far more data than the store keeps in memory.
         for (var key = 0; key < 4000; key++) Put(range, $"key-{key}", new string('x', key % 1000), ++revision);
         for (var key = 0; key < 4000; key += 7) Delete(range, $"key-{key}", ++revision);
         var keys =
@@ -98,7 +98,7 @@ public sealed class GroupStoreTests
         for (ulong key = 1; key <= 4000; key++) Put(range, $"key-{key}", new string('x', 500) + key, key);
         Delete(range, "key-7", 4001);
         if (isCold) twins.LogReadsMayEnd.Reset();
-        // Far more than there are threads: this one asks for all of them.
+        // One thread starts far more reads than the pool has threads.
         var gets =
             Enumerable.Range(1, 500).Select(key => range.GetAsync(Encoding.UTF8.GetBytes($"key-{key}"), null).AsTask())
                 .ToArray();
@@ -165,12 +165,12 @@ public sealed class GroupStoreTests
         Assert.Equal(("0007 0008 0009", false),
             await PageAsync("key-0007", "key-0010", ScanOrder.Ascending, 3, 1 << 20));
         Assert.Equal(("0009 0008", true), await PageAsync("", "key-0010", ScanOrder.Descending, 2, 1 << 20));
-        // 540 bytes each.
+        // Each entry takes 540 bytes.
         Assert.Equal(("0001", true), await PageAsync("", "", ScanOrder.Ascending, 100, 1));
         Assert.Equal(("0001", true), await PageAsync("", "", ScanOrder.Ascending, 100, 1079));
         Assert.Equal(("0001 0002", true), await PageAsync("", "", ScanOrder.Ascending, 100, 1080));
         Assert.Equal(("", false), await PageAsync("key-5", "", ScanOrder.Ascending, 100, 1080));
-        // 40 bytes each.
+        // Each entry takes 40 bytes.
         Assert.Equal(("0001 0002 0003", true),
             await PageAsync("", "", ScanOrder.Ascending, 100, 120, ScanContent.KeysOnly));
         if (kind == "memory") return;
@@ -399,7 +399,7 @@ public sealed class GroupStoreTests
 
     internal static void Checkpoint(GroupStore store, string state) => Assert.Null(TryCheckpoint(store, state));
 
-    /// <summary>Waits for its outcome.</summary>
+    /// <summary>Runs a checkpoint to completion, and returns its exception or null.</summary>
     internal static Exception? TryCheckpoint(GroupStore store, string state)
     {
         using var done = new ManualResetEventSlim();

@@ -3,14 +3,14 @@ using KvStore.Storage.Engine.Index;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The jumps through a key's versions.</summary>
+/// <summary>Tests the jump pointers that speed up a search through a key's versions.</summary>
 public sealed class HistoryJumpTests
 {
     private const int Versions = 5000, PerMilestone = 16;
 
     /// <summary>
-    /// The definition: of the milestones, two jumps of one length in a row become one over both, and every other one
-    /// jumps to the one before it.
+    /// By definition, if the two preceding jumps have equal length, a milestone's jump spans both. Otherwise it points
+    /// to the previous milestone.
     /// </summary>
     [Fact]
     public void A_milestone_jumps_where_a_skew_binary_list_does()
@@ -49,10 +49,10 @@ public sealed class HistoryJumpTests
         }
     }
 
-    /// <summary>The oldest version stands for milestone 0.</summary>
+    /// <summary>The oldest version counts as milestone 0.</summary>
     private static int Milestone(int number) => number == 0 ? 0 : number * PerMilestone - 1;
 
-    /// <summary>Where a version's jump leads, counted from the oldest.</summary>
+    /// <summary>Returns the position of a jump's target, counted from the oldest version.</summary>
     private static int DepthOf(IndexTables tables, int slot) =>
         (int)tables.Versions[tables.Versions[slot].Jump].Depth - 1;
 

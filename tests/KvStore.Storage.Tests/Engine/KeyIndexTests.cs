@@ -4,7 +4,7 @@ using KvStore.Storage.Engine.Index;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The index against a list of all writes, while history is dropped behind it.</summary>
+/// <summary>Compares the index with a list of all writes, while compaction discards old history.</summary>
 public sealed class KeyIndexTests
 {
     private const int Keys = 12, Revisions = 4000;
@@ -29,7 +29,7 @@ public sealed class KeyIndexTests
                     Modified = revision, LengthAndFlag = (uint)length | (isTombstone ? 0x8000_0000 : 0),
                 });
             written.Add((key, revision, isTombstone, length));
-            // Rarely, so that a key has up to hundreds of versions, and then mostly not up to the newest.
+            // Compactions are rare and usually partial, so that a key can accumulate hundreds of versions.
             if (random.Next(300) != 0) continue;
             dropped =
                 Math.Max(dropped, random.Next(4) == 0 ? revision : revision - (ulong)random.NextInt64((long)revision));

@@ -11,8 +11,8 @@ using Xunit.Abstractions;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// FASTER on the real disk: kill -9 and power cuts at random moments of a process that writes, compacts, checkpoints
-/// and reclaims. KVSTORE_KILL_ROUNDS sets how many.
+/// Tests FASTER on the real disk with SIGKILL and power cuts at random times, in a process that writes, compacts,
+/// checkpoints and reclaims. KVSTORE_KILL_ROUNDS sets the number of rounds.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -75,8 +75,8 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Lets it complete a pass and some checkpoints and run on for a moment, ends it, and returns the states of the
-    /// checkpoints that it began after the last completed one.
+    /// Lets the writer complete a reclaim pass and some checkpoints, and kills it shortly afterwards. Returns the
+    /// states of the checkpoints that it began after the last completed one.
     /// </summary>
     private List<string> Follow(Process writer, Random random, Action<Process> end)
     {

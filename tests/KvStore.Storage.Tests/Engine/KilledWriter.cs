@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// The process that is killed: writes known revisions to a FASTER store without end, compacts, checkpoints and
-/// reclaims, and says on standard output which checkpoints it began and which were completed.
+/// The process that the tests kill. It keeps writing known revisions to a FASTER store, compacts, checkpoints and
+/// reclaims, and prints each checkpoint that it begins or completes.
 /// </summary>
 internal static class KilledWriter
 {

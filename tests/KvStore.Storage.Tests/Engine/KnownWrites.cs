@@ -4,8 +4,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// A sequence of transactions that is a function of its seed, so that what a range holds at any revision can be said
-/// without having seen the writer.
+/// A sequence of transactions that depends only on its seed, so that a range's content at any revision can be computed
+/// without observing the writer.
 /// </summary>
 internal sealed class KnownWrites(ulong seed, int keys)
 {
@@ -46,7 +46,7 @@ internal sealed class KnownWrites(ulong seed, int keys)
         range.Publish(new Revision(revision));
     }
 
-    /// <summary>Works the model out up to a revision. Readers may run beside each other only afterwards.</summary>
+    /// <summary>Computes the model up to a revision. Concurrent reads are safe only after this call.</summary>
     public KnownWrites Until(ulong revision)
     {
         while (_known < revision)
@@ -68,7 +68,7 @@ internal sealed class KnownWrites(ulong seed, int keys)
         return this;
     }
 
-    /// <summary>What is visible of a key at a revision; null: nothing.</summary>
+    /// <summary>Returns the version of a key that is visible at a revision, or null.</summary>
     public Version? At(string key, ulong revision)
     {
         if (!_versions.TryGetValue(key, out var versions)) return null;
@@ -90,14 +90,12 @@ internal sealed class KnownWrites(ulong seed, int keys)
             if (At(KeyOf(i), revision) is { } version) yield return (KeyOf(i), version);
     }
 
-    /// <summary>How many records the revisions in (after, through] left.</summary>
+    /// <summary>Returns the records that the revisions in (after, through] wrote.</summary>
     public IEnumerable<(ulong Revision, uint Sub)> Written(ulong after, ulong through) =>
         _versions.Values.SelectMany(versions => versions).Where(v => v.Revision > after && v.Revision <= through)
             .Select(v => (v.Revision, v.Sub)).Order();
 
-    /// <summary>
-    /// The range holds exactly what was written up to its revision, at every revision that is looked at.
-    /// </summary>
+    /// <summary>Checks that the range holds exactly the known writes at each revision that it examines.</summary>
     public void Check(RangeStore range)
     {
         var (newest, compacted) = (range.Revision.Value, range.CompactRevision.Value);
@@ -113,7 +111,7 @@ internal sealed class KnownWrites(ulong seed, int keys)
         (of.Key, of.Version.Value!, of.Version.Create, of.Version.Revision, of.Version.Number);
 
     /// <summary>
-    /// Says the first difference; Assert.Equal compares tuples by reflection, too slow for thousands.
+    /// Reports the first difference. Assert.Equal compares tuples by reflection, which is too slow for thousands.
     /// </summary>
     public static void AssertSame<T>(IEnumerable<T> expected, IEnumerable<T> actual)
     {

@@ -8,7 +8,9 @@ public sealed class LogMemoryTests
 {
     private const int PageBytes = 64 << 10, RecordBytes = 1000;
 
-    /// <summary>In pages: powers of two and others, the fewest, and a log that is found at the start.</summary>
+    /// <summary>
+    /// The sizes are in pages. They cover powers of two, other sizes, the minimum, and a log that exists at startup.
+    /// </summary>
     [Theory, InlineData(0, 2), InlineData(2, 2), InlineData(3, 2), InlineData(4, 4), InlineData(5, 5), InlineData(11,
         11), InlineData(16, 16), InlineData(31, 31)]
     public void A_log_takes_the_memory_that_the_setting_says(int setting, int expected)

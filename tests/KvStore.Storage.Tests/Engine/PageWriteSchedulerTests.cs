@@ -31,7 +31,7 @@ public sealed class PageWriteSchedulerTests
         begun.Wait();
         var stopping = new Thread(closing.Stop);
         stopping.Start();
-        // It ends up waiting, for the page cannot end before it may.
+        // The thread must block, because the page write cannot finish until the test allows it.
         SpinWait.SpinUntil(() => !stopping.IsAlive || stopping.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
         Assert.True(stopping.IsAlive, "the store closed while its page was being written");
         mayEnd.Set();
@@ -51,7 +51,7 @@ public sealed class PageWriteSchedulerTests
         BlockingCollection<string> done = [];
         void Add(string page, bool mayWait = true) =>
             pages.Add(page[0], () => done.Add(page), () => done.Add($"{page} refused"), mayWait);
-        // The node writes its pages in order: what is not done before another store's page is held back.
+        // The node writes pages in order, so a page that is not written before another store's page has been held back.
         string Done()
         {
             other.Add(0, () => done.Add("."), () => { }, mayWait: true);

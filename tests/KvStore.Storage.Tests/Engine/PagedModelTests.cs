@@ -152,7 +152,7 @@ public sealed class PagedModelTests : IDisposable
         else _store.Reclaim();
     }
 
-    /// <summary>A start never finds fault with its pages, unless they have been deleted.</summary>
+    /// <summary>A restart must accept the stored pages, unless they have been deleted.</summary>
     private void Restart()
     {
         EndSnapshots();

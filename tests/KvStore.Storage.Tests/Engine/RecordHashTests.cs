@@ -3,13 +3,15 @@ using KvStore.Storage.Engine.Faster;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Where records lie in the hash table of the record store.</summary>
+/// <summary>Tests the placement of records in the record store's hash table.</summary>
 public sealed class RecordHashTests
 {
     private const int TagShift = 50;
     private static readonly FasterFunctions.Comparer Comparer = new();
 
-    /// <summary>On disk (docs/internals/formats/engine.md): the numbers that the formula there gives.</summary>
+    /// <summary>
+    /// The hash is part of the disk format. These values follow from the formula in docs/internals/formats/engine.md.
+    /// </summary>
     [Theory]
     [InlineData(1, 1, 0, 0xA974FEB86659FD93)]
     [InlineData(1, 4, 0, 0x22E0FEB86659FD94)]
@@ -31,7 +33,7 @@ public sealed class RecordHashTests
         var same = 0;
         for (ulong revision = 0; revision < 40_000; revision++)
             if (HashOf(7, revision) >> TagShift == HashOf(7, revision ^ 1) >> TagShift) same++;
-        // Two of 16,384 tags are the same by chance 2.4 times in 40,000.
+        // With 16,384 possible tags, 2.4 of 40,000 pairs are expected to collide by chance.
         Assert.InRange(same, 0, 12);
     }
 

@@ -5,7 +5,7 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>What was once wrong, or must never be, each as small as it gets.</summary>
+/// <summary>Minimal regression tests and invariants of the record store.</summary>
 public sealed class RecordStoreTests
 {
     public static TheoryData<string> Kinds => StoreTwins.Kinds;
@@ -263,7 +263,7 @@ public sealed class RecordStoreTests
         for (var i = 1; i <= 9000; i++) Assert.Equal("x", GroupStoreTests.Get(Assert.Single(again.Ranges), $"key{i}"));
     }
 
-    /// <summary>Its records are chained by another hash: some would not be found.</summary>
+    /// <summary>Another format chains its records by a different hash, so some would not be found.</summary>
     [Theory, InlineData(1), InlineData(3)]
     public void A_store_of_another_format_is_refused_by_its_number(int format)
     {
@@ -277,7 +277,7 @@ public sealed class RecordStoreTests
         var log = $"{twins.Directory}/store-1";
         var content = ChecksummedFile.Read(twins.FileSystem, log, FasterManifest.FileName)!;
         content[0] = (byte)format;
-        // The first format did not begin with its number.
+        // The first format had no format number at its start.
         ChecksummedFile.Write(twins.FileSystem, log, FasterManifest.FileName, format == 1 ? content[1..] : content);
         var refusal = Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
         Assert.Contains($"{log}/MANIFEST: the file has format {format}, but this release reads only format 2",
@@ -350,15 +350,15 @@ public sealed class RecordStoreTests
     }
 
     /// <summary>
-    /// As FASTER leaves it when a reclaim step moves its begin and its head address while a checkpoint is being taken:
-    /// it has noted the old begin and notes the new head.
+    /// FASTER leaves this state if a reclaim step advances the begin and head addresses during a checkpoint. The
+    /// checkpoint then has the old begin address and the new head address.
     /// </summary>
     [Fact]
     public void A_checkpoint_whose_head_lies_above_its_begin_leaves_nothing_of_old_pages_in_new_ones()
     {
-        // Wherever a scan comes upon it, it looks like a record of one byte.
+        // A scan that starts anywhere in this value would mistake it for a one-byte record.
         var likeRecords = string.Concat(Enumerable.Repeat("\u0001\0\0\00170", 100));
-        // Three of them fill most of a page.
+        // Three such values fill most of a page.
         var large = new string('x', 20_000);
         const int Keys = 1000, LargeKeys = 50;
         using var twins = new StoreTwins("faster");
@@ -387,7 +387,7 @@ public sealed class RecordStoreTests
             Assert.Equal(i <= Keys ? likeRecords : large, GroupStoreTests.Get(Assert.Single(again.Ranges), $"key{i}"));
     }
 
-    /// <summary>In the metadata of the checkpoint, and so that its checksums are right.</summary>
+    /// <summary>Edits the checkpoint's metadata, and keeps its checksums valid.</summary>
     private static void RaiseHeadToTail(StoreTwins twins)
     {
         const int LengthBytes = sizeof(int), Checksum = 1, Final = 9, Head = 11;

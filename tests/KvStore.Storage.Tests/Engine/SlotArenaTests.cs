@@ -6,10 +6,10 @@ namespace KvStore.Storage.Tests.Engine;
 
 public sealed class SlotArenaTests
 {
-    /// <summary>More than the arrays hold that come before huge pages.</summary>
+    /// <summary>More slots than fit in the arrays that the arena uses before it switches to huge pages.</summary>
     private const int Slots = 2 * HugePage.Bytes / 64;
 
-    /// <summary>Slots are found by address, so the collector must neither move nor take them.</summary>
+    /// <summary>Slots are accessed by address, so the garbage collector must neither move nor free them.</summary>
     [Fact]
     public unsafe void Slots_stay_where_they_are()
     {
@@ -20,7 +20,7 @@ public sealed class SlotArenaTests
             Assert.Equal(i, arena.Allocate());
             arena[i] = new VersionSlot { Modified = (ulong)i, Depth = (uint)-i };
             places[i] = (nint)Unsafe.AsPointer(ref arena[i]);
-            // What would fill a gap that the arena has left.
+            // This allocation would fill any gap that the arena has left.
             GC.KeepAlive(GC.AllocateArray<byte>(1 << 10, pinned: true));
         }
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true, compacting: true);

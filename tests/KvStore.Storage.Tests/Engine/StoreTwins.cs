@@ -5,7 +5,7 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Both record stores, each in a place of its own, so that every test runs on both.</summary>
+/// <summary>Provides either record store implementation in its own directory, so that a test can run on both.</summary>
 internal sealed class StoreTwins : IDisposable
 {
     private readonly string? _temporary;
@@ -50,7 +50,7 @@ internal sealed class StoreTwins : IDisposable
         }
     }
 
-    /// <summary>Every read of FASTER's log waits for the disk.</summary>
+    /// <summary>Whether every read of FASTER's log misses the page cache.</summary>
     public bool NothingIsCached
     {
         set
@@ -74,7 +74,7 @@ internal sealed class StoreTwins : IDisposable
 
     public IEnumerable<string> OpenLogFiles => _faulty!.OpenLogFiles.Values;
 
-    /// <summary>Syncs of FASTER's log wait for it.</summary>
+    /// <summary>Syncs of FASTER's log block until this event is set.</summary>
     public ManualResetEventSlim LogSyncsMayEnd => _faulty!.LogSyncsMayEnd;
 
     public int LogReads => _faulty is null ? 0 : Volatile.Read(ref _faulty.LogReads);
@@ -83,13 +83,13 @@ internal sealed class StoreTwins : IDisposable
 
     public RecordedLog Log { get; } = new();
 
-    /// <summary>Reads of FASTER's log that the disk is asked for wait for it.</summary>
+    /// <summary>Disk reads of FASTER's log block until this event is set.</summary>
     public ManualResetEventSlim LogReadsMayEnd => _faulty!.LogReadsMayEnd;
 
-    /// <summary>So many of the next reads of FASTER's log from the disk fail.</summary>
+    /// <summary>The number of upcoming disk reads of FASTER's log that fail.</summary>
     public int FailingLogReads { set => Volatile.Write(ref _faulty!.FailingLogReads, value); }
 
-    /// <summary>Of FASTER's log.</summary>
+    /// <summary>Whether syncs of FASTER's log fail.</summary>
     public bool FailLogSyncs { set => _faulty!.FailLogSyncs = value; }
 
     public void FillDisk(long freeBytes = 0)

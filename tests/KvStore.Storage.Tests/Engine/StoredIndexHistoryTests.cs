@@ -3,7 +3,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Random histories with writes beside checkpoints and reclaim steps, and with lives that end between checkpoints.
+/// Random histories with writes during checkpoints and reclaim steps, and with crashes between checkpoints.
 /// </summary>
 public sealed class StoredIndexHistoryTests
 {
@@ -21,7 +21,7 @@ public sealed class StoredIndexHistoryTests
             var fromIndex = Content(twins, writes);
             Assert.Empty(twins.Log.Take());
 
-            // The index is put back afterwards, so that it accumulates the effects of all lives.
+            // The index is restored afterwards, so that it accumulates the effects of all runs.
             var files = IndexFiles().ToDictionary(path => path, disk.ReadAll);
             IndexFiles().ForEach(disk.DeleteFile);
             KnownWrites.AssertSame(Content(twins, writes), fromIndex);

@@ -3,7 +3,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>A deleted interval is gone for readers at once, and its tombstones are stored later.</summary>
+/// <summary>A deleted interval disappears for readers at once, and its tombstones are stored later.</summary>
 public sealed class TombstoneBacklogTests
 {
     private const int Keys = 8 * TombstoneBacklog.StepRecords;

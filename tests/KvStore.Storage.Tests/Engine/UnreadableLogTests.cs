@@ -3,12 +3,12 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Reads of FASTER's log that fail: FASTER itself waits for ever for such a page, and takes what is in memory by chance
-/// for such a record.
+/// Tests failed reads of FASTER's log. By itself, FASTER would wait forever for an unreadable page, and would return
+/// arbitrary memory for an unreadable record.
 /// </summary>
 public sealed class UnreadableLogTests
 {
-    /// <summary>Four times what the store keeps in memory.</summary>
+    /// <summary>The writes are four times as large as the store's memory.</summary>
     private const int Writes = 4000, ValueBytes = 1000;
 
     private static RangeStore Fill(GroupStore store)
@@ -47,7 +47,7 @@ public sealed class UnreadableLogTests
             Assert.IsType<RecordCorruptException>(GroupStoreTests.TryCheckpoint(store, "after"));
         }
 
-        // Nothing of it was made durable.
+        // The failure must have left no durable effect.
         twins.FailingLogReads = 0;
         using var again = twins.Open();
         Assert.Equal(new string('x', ValueBytes), GroupStoreTests.Get(Assert.Single(again.Ranges), "key1"));

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Storage.Tests.FileSystem;
 
 /// <summary>
-/// An ext4 file system on a sparse image on a tmpfs that is too small for it: writes succeed, writing back fails. Needs
-/// root.
+/// An ext4 file system in a sparse image on a tmpfs that is too small for it. Writes succeed, but writeback fails. It
+/// requires root.
 /// </summary>
 internal sealed class DyingDisk : IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class DyingDisk : IDisposable
 
     public string Directory => _root + "/disk";
 
-    /// <summary>Null, with the reason, where this machine cannot mount.</summary>
+    /// <summary>Returns null and the reason if this machine cannot mount the image.</summary>
     public static DyingDisk? TryMake(out string reason)
     {
         DyingDisk disk = new(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
@@ -48,7 +48,7 @@ internal sealed class DyingDisk : IDisposable
         return "";
     }
 
-    /// <summary>Empty on success.</summary>
+    /// <summary>Runs a program, and returns an empty string if it succeeds.</summary>
     internal static string Run(string program, params string[] arguments)
     {
         try

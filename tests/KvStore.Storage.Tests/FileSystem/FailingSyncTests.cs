@@ -6,7 +6,7 @@ using static KvStore.Storage.Tests.Wal.WalBench;
 
 namespace KvStore.Storage.Tests.FileSystem;
 
-/// <summary>A real fsync that fails on a real file system is seen, and ends the WAL.</summary>
+/// <summary>The WAL must detect a real fsync failure on a real file system, and stop.</summary>
 public sealed class FailingSyncTests(ITestOutputHelper output)
 {
     [Fact]
@@ -24,7 +24,7 @@ public sealed class FailingSyncTests(ITestOutputHelper output)
             for (ulong i = 1; i < 40; i++) wal.Write(Batch(Append(1, i, i, bytes: 500_000)).Vote(1, 1));
         });
         output.WriteLine(failure.Message);
-        // What goes past the page cache fails where it is written, the rest where it is synced.
+        // Direct I/O fails at the write, and buffered I/O at the sync.
         Assert.Matches("^(pwrite|fdatasync) of .* \\(errno [0-9]+\\)$", failure.Message);
         Assert.Same(failure, Assert.ThrowsAny<IOException>(() => wal.Write(Batch())));
     }

@@ -4,7 +4,7 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.FileSystem;
 
-/// <summary>What every file system must do; run on the machine's own and on the one in memory.</summary>
+/// <summary>Tests the file system contract on both the real and the in-memory implementation.</summary>
 public sealed class FileSystemTests : IDisposable
 {
     private readonly string _root = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()).Replace('\\', '/');
@@ -45,8 +45,8 @@ public sealed class FileSystemTests : IDisposable
         using IFile file = fileSystem.Open(_root + "/a", FileOpen.CreateNew);
         file.Allocate(4 << 20);
         byte[] expected = new byte[4 << 20];
-        // In order, then far ahead, then in order again up to and over what lies ahead; then from the beginning, as a
-        // recycled file.
+        // The writes are sequential, jump far ahead, and continue sequentially over that later data. Then they restart
+        // at the beginning, as in a recycled file.
         foreach (int at in (int[])[0, 4096, 1 << 20, 3 << 20, (1 << 20) + 4096, 2 << 20, (3 << 20) - 4096,
             (4 << 20) - 4096, 0, 4096])
         {
@@ -80,14 +80,15 @@ public sealed class FileSystemTests : IDisposable
     {
         IFileSystem fileSystem = Make(kind);
         using IFile file = fileSystem.Open(_root + "/a", FileOpen.CreateNew);
-        // Not whole blocks: the zeros that go ahead of direct writes end with a part of one.
+        // The length is not a multiple of the block size, so the zeros written ahead of direct writes end in a partial
+        // block.
         int length = (3 << 20) + 1000;
         file.Allocate(length);
         byte[] expected = new byte[length];
         byte[] read = new byte[length];
         byte* memory = (byte*)NativeMemory.AlignedAlloc(64 << 10, 4096);
         Span<byte> room = new(memory, 64 << 10);
-        // Where, how much, how far from whole blocks the memory lies.
+        // Each case has a file offset, a length, and the buffer's misalignment from a block boundary.
         foreach ((int at, int count,
             int shift) in (ValueTuple<int, int, int>[])[(0, 4096, 0), (4096, 8192, 0), (4096, 4096, 512),
                 (12_288, 100, 0), (12_388, 4096, 0), (1 << 20, 32 << 10, 0), (2 << 20, 4096, 0), (3 << 20, 1000, 0),
@@ -119,7 +120,7 @@ public sealed class FileSystemTests : IDisposable
         file.Sync();
         byte[] read = new byte[4096];
         Assert.True(file.TryReadWithoutWaiting(read, 0));
-        // A file system without a disk has nothing but memory to write to.
+        // A memory-backed file system always keeps written data in the page cache.
         Assert.Equal(new DriveInfo(_root).DriveFormat is "tmpfs" or "ramfs", PageCache.Holds(file.Path, 4096));
         file.ReadAhead(4096, 4096);
         Assert.True(SpinWait.SpinUntil(() => PageCache.Holds(file.Path, 4096), TimeSpan.FromMinutes(1)));

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Storage.Tests.FileSystem;
 
 /// <summary>
-/// An ext4 file system on a loop device whose power can be cut: what the file system had not written to the device is
-/// gone. Needs root.
+/// An ext4 file system on a loop device that simulates power cuts, which lose all data not yet written to the device.
+/// It requires root.
 /// </summary>
 internal sealed class LoopDisk : IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class LoopDisk : IDisposable
 
     public string Directory => _root + "/disk";
 
-    /// <summary>Null, with the reason, where this machine cannot mount.</summary>
+    /// <summary>Returns null and the reason if this machine cannot mount the device.</summary>
     public static LoopDisk? TryMake(out string reason)
     {
         LoopDisk disk = new(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
@@ -26,8 +26,8 @@ internal sealed class LoopDisk : IDisposable
     }
 
     /// <summary>
-    /// Stops the process in its tracks, takes the device as it is at that moment, and ends both. <see cref="Mount"/>
-    /// shows what is left.
+    /// Freezes the process, copies the device at that instant, and then kills the process and unmounts the device.
+    /// <see cref="Mount"/> shows the surviving data.
     /// </summary>
     public void CutPower(Process process)
     {

@@ -188,7 +188,7 @@ public sealed class MemoryFileSystemTests
         Assert.True(_fileSystem.FileExists("/f"));
     }
 
-    /// <summary>Ones on the disk, twos written over them.</summary>
+    /// <summary>Creates a file of synced ones that are overwritten with unsynced twos.</summary>
     private IFile CreateWithUnsynced()
     {
         IFile file = Create("/f");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Storage.Tests.Wal;
 
-/// <summary>Short words for WAL tests: a small WAL on a file system in memory.</summary>
+/// <summary>Shorthand for WAL tests, which use a small WAL on an in-memory file system.</summary>
 internal static class WalBench
 {
     public const ulong Id = 0x1122334455667788;
@@ -57,7 +57,9 @@ internal static class WalBench
 
     public static WalRecord Removed(ulong group) => WalRecord.Removed(new GroupId(group));
 
-    /// <summary>The whole log, with what recovery says of it without reading it checked.</summary>
+    /// <summary>
+    /// Returns all entries of the log, and checks them against the last index and the terms that recovery reported.
+    /// </summary>
     public static IReadOnlyList<Entry> Entries(this WalGroupRecovery group)
     {
         IReadOnlyList<Entry> entries = group.EntriesAfter(group.CompactedIndex);
@@ -69,7 +71,9 @@ internal static class WalBench
         return entries;
     }
 
-    /// <summary>A group as one line: hard state, compaction point, entries with a checksum of their payloads.</summary>
+    /// <summary>
+    /// Formats a group as one line: its hard state, compaction point, and entries with a checksum of their payloads.
+    /// </summary>
     public static string Show(WalGroupRecovery group) =>
         $"{group.Group}: term {group.HardState.Term} vote {group.HardState.Vote} after "
         + $"{group.CompactedIndex}/{group.CompactedTerm}: "

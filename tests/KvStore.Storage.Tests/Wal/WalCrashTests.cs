@@ -73,8 +73,8 @@ public sealed class WalCrashTests
     }
 
     /// <summary>
-    /// Simulation, seed 504: the sync of a vote failed, the process was started again, relied on what the page cache
-    /// showed, and lost it with the power.
+    /// Regression test for simulation seed 504. The sync of a vote failed, the restarted process trusted the vote in
+    /// the page cache, and a power cut then lost it.
     /// </summary>
     [Theory]
     [InlineData(0), InlineData(1)]
@@ -99,8 +99,8 @@ public sealed class WalCrashTests
     }
 
     /// <summary>
-    /// Simulation, seed 1127: a new segment file was made, its directory was not synced, the process was started again
-    /// and wrote acknowledged batches into it.
+    /// Regression test for simulation seed 1127. A new segment file's directory was not synced, and the restarted
+    /// process wrote acknowledged batches into that file.
     /// </summary>
     [Fact]
     public void A_segment_file_whose_name_was_not_synced_is_not_lost_with_what_is_written_into_it_later()
@@ -290,8 +290,8 @@ public sealed class WalCrashTests
     }
 
     /// <summary>
-    /// Three groups interleaved, votes, overwrites, marks, a removed group, more groups than vote slots, and several
-    /// turns of recycling.
+    /// The workload has three interleaved groups, votes, overwrites, marks, a removed group, more groups than vote
+    /// slots, and several rounds of segment recycling.
     /// </summary>
     private static WalBatch[] Workload()
     {

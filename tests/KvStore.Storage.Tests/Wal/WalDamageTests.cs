@@ -17,8 +17,8 @@ public sealed class WalCorruptionTests
     public void Every_flipped_bit_of_a_sealed_batch_is_detected()
     {
         MemoryFileSystem fileSystem = ThreeBatches(sealIt: true);
-        // Blocks: segment head, three batches, seal. Content bit by bit; of the padding, whose every bit the next test
-        // flips, a sample.
+        // The blocks are the segment head, three batches and the seal. Every bit of the content is flipped, but only a
+        // sample of the padding, which the next test covers fully.
         for (long bit = 0; bit < 4L * Block * 8; bit += bit % (Block * 8) < 200 * 8 ? 1 : 129)
         {
             fileSystem.FlipBit(Segment1, bit);
@@ -120,7 +120,7 @@ public sealed class WalCorruptionTests
         using (Storage.Wal.Wal wal = Open(fileSystem, options))
         {
             wal.Write(Batch(Append(1, 1, 1)).Vote(1, 1));
-            // Each segment holds seven batches; the file under the newest one had a full former life.
+            // Each segment holds seven batches. The newest segment reuses a file that was full before.
             for (ulong i = 2; i < 60; i++) wal.Write(Batch(Append(1, i, i), Compacted(1, i - 1)));
         }
         using Storage.Wal.Wal again = Open(fileSystem, options);
@@ -284,7 +284,7 @@ public sealed class WalCorruptionTests
         return fileSystem;
     }
 
-    /// <summary>A third batch of two blocks, at block 3, whose acknowledgement never came: nothing seals it.</summary>
+    /// <summary>Adds a third batch of two blocks at block 3. It was never acknowledged, so it has no seal.</summary>
     private static void WithThird(MemoryFileSystem fileSystem)
     {
         MemoryFileSystem twin = new();

@@ -8,7 +8,7 @@ using static KvStore.Storage.Tests.Wal.WalBench;
 namespace KvStore.Storage.Tests.Wal;
 
 /// <summary>
-/// Freezes what stands on disk. A change here needs a new format version and a reader for the old one.
+/// Freezes the on-disk format. A change here needs a new format version and a reader for the old one.
 /// </summary>
 public sealed class WalGoldenTests
 {

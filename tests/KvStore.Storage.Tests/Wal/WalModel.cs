@@ -3,7 +3,7 @@ using KvStore.Storage.Wal;
 
 namespace KvStore.Storage.Tests.Wal;
 
-/// <summary>The WAL as a few lists: what recovery must find.</summary>
+/// <summary>A model of the WAL in a few lists, which defines what recovery must find.</summary>
 internal sealed class WalModel
 {
     private readonly SortedDictionary<ulong, HardState> _votes = [];
@@ -45,8 +45,8 @@ internal sealed class WalModel
                 pair.Value.Entries.Select(entry => $"{entry.Index}/{entry.Term}#{Crc32C.Of(entry.Payload.Span):x8}"))));
 
     /// <summary>
-    /// Recovery may show the acknowledged state, or that and the batch in flight; hard states go first, each group's
-    /// for itself. Anything else is a lost or an invented write.
+    /// Recovery may yield the acknowledged state, with or without the batch in flight. Hard states are written first,
+    /// independently for each group. Any other result is a lost or phantom write.
     /// </summary>
     public static void CheckRecovered(WalModel acknowledged, WalModel inFlight, WalModel recovered)
     {

@@ -225,7 +225,7 @@ public sealed class WalTests
                 Assert.NotNull(wal.Idle(_now));
             }
             Assert.Equal((0, 1), (quiet, Segments()));
-            // The file of the next segment is there, and both are ready, in many short turns.
+            // Preparing this segment's file and the next one takes many short steps.
             Assert.InRange(RunUntilIdle(wal), 10, 100);
             Assert.Equal((1, 2), (quiet, Segments()));
             wal.Write(Batch(Append(1, 10, 10)));
@@ -297,8 +297,7 @@ public sealed class WalTests
     }
 
     /// <summary>
-    /// Reads what is left of the newest entries, whichever the writer leaves; each must be what was written at its
-    /// index.
+    /// Reads the newest entries that the writer has not yet removed. Each must match what was written at its index.
     /// </summary>
     private static int ReadNewest(Storage.Wal.Wal wal)
     {
