@@ -11,10 +11,10 @@ fi
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
 
 export KVSTORE_SERVER=$server
-# How kvctl's own messages call it, so that what they show can be pasted.
+# kvctl uses this name for itself in its messages, so that the commands it suggests can be pasted.
 if [ "$PWD" = "$root" ]; then KVCTL_COMMAND=tools/kvctl; else KVCTL_COMMAND=$(printf %q "$root/tools/kvctl"); fi
 export KVCTL_COMMAND
-# A kvctl that is no native program looks for the runtime.
+# A kvctl that is not compiled to native code needs DOTNET_ROOT to find the runtime.
 if [ -z "${DOTNET_ROOT:-}" ] && command -v dotnet >/dev/null; then DOTNET_ROOT=$(dirname "$(readlink -f "$(command -v dotnet)")"); export DOTNET_ROOT; fi
 
 # Options of kvctl bench that load each of the four ranges of a new cluster.
@@ -194,7 +194,7 @@ planted_server=$planted/src/KvStore.Server/bin/Release/net10.0/KvStore.Server.dl
 metamorphic_dll=$root/tests/KvStore.Metamorphic/bin/$configuration/net10.0/KvStore.Metamorphic.dll
 planted_metamorphic=$planted/tests/KvStore.Metamorphic/bin/Release/net10.0/KvStore.Metamorphic.dll
 
-# build_planted OUTPUT PROJECT: from a copy of the sources that has the planted bugs.
+# build_planted OUTPUT PROJECT: builds the project from a copy of the sources that contains the planted bugs.
 build_planted() {
   local tool=$root/tests/KvStore.Planting/bin/Release/net10.0/KvStore.Planting.dll
   stale "$1" "$root/src" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
@@ -208,7 +208,8 @@ build_planted() {
 # commit_seed: prints a seed that derives from the commit, so that a test run can be repeated. Outside Git it is 1.
 commit_seed() { echo $((16#$(git -C "$root" rev-parse HEAD 2>/dev/null | cut -c 1-7 | grep . || echo 1))); }
 
-# run_jepsen ARGUMENT...: as root in a mount namespace of its own, so that no mount outlives the run; and in a network namespace of its own when packets are to be dropped.
+# run_jepsen ARGUMENT...: runs the fault runner. As root, it gets its own mount namespace, so that no mount outlives the
+# run, and its own network namespace if the run drops packets.
 run_jepsen() {
   # Nodes on the .NET runtime need seconds to restart, so they get the time limits of a busy machine.
   [ ! -f "$server.dll" ] || export KV_BUSY_MACHINE=yes
@@ -224,8 +225,9 @@ run_jepsen() {
   exec dotnet "$jepsen_dll" "$@"
 }
 
-# claim_cluster: a directory and ports for a script's own cluster of three nodes. Sets directory, base_port for `kvctl local up --base-port`, which no other script that runs now has, and
-# KVCTL_ENDPOINTS. Below the ports of outgoing connections, above those of jepsen's runs.
+# claim_cluster: reserves a directory and ports for a script's own three-node cluster. Sets directory, KVCTL_ENDPOINTS,
+# and base_port for `kvctl local up --base-port`. No other running script has these ports, which are below the ephemeral
+# ports and above those of the fault runner.
 claim_cluster() {
   for base_port in $(seq 31600 10 31690); do
     exec {claim}>"${TMPDIR:-/tmp}/kvstore-ports-$base_port"

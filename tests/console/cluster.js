@@ -77,7 +77,7 @@ export class Cluster {
   /** @param {string} view @param {import("playwright-core").BrowserContextOptions} options */
   async open(view, options = {}) {
     const page = await this.browser.newPage({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 760 }, ...options });
-    // The limit only ends a test that hangs.
+    // This timeout only stops a test that hangs.
     page.setDefaultTimeout(90_000);
     await page.goto(`${this.origin}/#/${view}`);
     return page;

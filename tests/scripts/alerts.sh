@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Makes faults on a real cluster of three nodes, and shows with a real Prometheus that its alerts fire and end with their fault. The rules' waiting times are cut to seconds, in a copy.
-# usage: tests/scripts/alerts.sh [all]    all: on a second cluster with TLS and users, a certificate that ends and a backup that stops, too
-# Not made here: damaged replicas, entries that are applied slowly, versions that are mixed. monitoring/alerts.test.yml has them.
+# Injects faults into a real three-node cluster, and checks with a real Prometheus that each alert fires and resolves
+# with its fault. It uses a copy of the rules whose waiting times are shortened to seconds.
+# usage: tests/scripts/alerts.sh [all]
+#   all  also tests an expiring certificate and a stalled backup, on a second cluster with TLS and users
+# monitoring/alerts.test.yml covers the alerts for corrupt replicas, slowly applied entries and mixed versions.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
@@ -30,7 +32,7 @@ finish() {
 }
 trap finish EXIT
 
-# A disk that is small enough to be filled, and so few open files that a port runs out of connections.
+# The disk is small enough to fill, and the limit on open files is low enough for a port to run out of connections.
 mkdir "$disk"
 mount -t tmpfs -o size=1g kvstore "$disk"
 ulimit -n 512
@@ -42,7 +44,7 @@ ask() { curl -sG http://127.0.0.1:9090/api/v1/query --data-urlencode "query=$1";
 firing() { ask 'ALERTS{alertstate="firing"}' | grep -oE '"alertname":"[A-Za-z]+"' | cut -d'"' -f4 | sort -u; }
 fires() { grep -qx "$1" <<<"$(firing)"; }
 ends() { ! fires "$1"; }
-# until_so COMMAND…: the limit is there for a product that does not work.
+# until_so COMMAND…: retries the command until it succeeds. The time limit only prevents a hang.
 until_so() {
   local begin=$SECONDS
   until "$@"; do
@@ -50,7 +52,7 @@ until_so() {
     read -rt 0.2 <> <(:) || true
   done
 }
-# fault WHAT ALERT…: they fire, and are waited for by the next `over`.
+# fault WHAT ALERT…: waits until the alerts fire. The next call of `over` waits until they resolve.
 alerts=""
 fault() {
   local what=$1 begin=$SECONDS alert; shift
@@ -74,7 +76,7 @@ start_prometheus() {
   [ -z "$(firing)" ] || { echo "without a fault there fire: $(firing)"; exit 1; }
 }
 start_prometheus prometheus
-# Somebody writes all the time.
+# A background load writes continuously.
 until [ -e "$home/stop" ]; do "$kvctl" bench put "${every_range[@]}" --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done & load=$!
 
 cluster kill 3
@@ -115,7 +117,7 @@ for node in 3 1 2; do cluster restart $node; done
 over "it runs right, and all are started again"
 [ "${1:-}" = all ] || exit 0
 
-# A new cluster with TLS and users that keeps little history, and nobody writes but this script.
+# The second cluster has TLS and users, and retains little history. Only this script writes to it.
 touch "$home/stop"
 kill $prometheus; wait $prometheus $load
 cluster down --wipe

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A backup of three nodes that are written to at full speed, while one of them is killed, and its restore into a new cluster of one node.
-# The writer sets 4096 keys to 1, all of them, then to 2, and so on. So at any moment a range has at most two numbers that follow each other, none older than what was written before the backup.
+# Backs up three nodes under full write load while one of them is killed, and restores the backup into a new single-node
+# cluster. The writer sets all 4096 keys to 1, then to 2, and so on. A consistent range therefore holds at most two
+# consecutive numbers, and none is older than the last round before the backup.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 command -v zstdcat >/dev/null || { echo "skipped backup: zstdcat is not installed"; exit 0; }
@@ -10,7 +11,7 @@ cd "$directory"
 trap '"$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
 fail() { echo "$1"; cat "$directory/err"; exit 1; }
 
-# numbers FILE: the first and last number of each range of a backup, which has a letter for each.
+# numbers FILE: prints the first and last number of each range in a backup. A key's first letter identifies its range.
 numbers() { sed -E 's/.*"key":"(.)[^"]*","value":"([0-9]+) .*/\1 \2/' "$1" | sort -u -k1,1 -k2,2n; }
 
 "$kvctl" local up --base-port "$base_port" >up
@@ -21,7 +22,7 @@ awk 'BEGIN {
 }' 2>/dev/null | "$kvctl" import >import 2>&1 & writer=$!
 until round=$("$kvctl" get u4095 2>/dev/null) && [ "${round%% *}" -gt 1 ]; do kill -0 $writer || fail "the writer ended: $(cat import)"; done
 before=$((${round%% *} - 1))
-# So slow that others are written many times before the last key is read.
+# The backup is throttled, so that the keys are overwritten many times before it reads the last one.
 "$kvctl" backup create backups --rate 1 --parallel 1 >created 2>err & backup=$!
 until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; sleep 0.02; done
 "$kvctl" local kill 2 >killed

@@ -43,7 +43,7 @@ clean_up() {
   # shellcheck disable=SC2046
   { kill -9 $(jobs -p); wait; } 2>/dev/null || true
   [ $status -eq 0 ] || tail -n 10 "$home"/logs/* | cut -c 1-300
-  # The image has this machine's system directories mounted, so nothing is deleted while it is there.
+  # The image has this machine's system directories mounted, so it must be unmounted before anything is deleted.
   ! mountpoint -q "$image" || umount -l "$image"
   rm -rf --one-file-system "$home"
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# The image of the Dockerfile without a container engine: its environment, user and entry point in a root directory and network namespaces of their own. Clients outside reach the node at its own
-# address and through mapped ports, also with a volume that was made under other addresses.
+# Tests the Dockerfile's image without a container engine. The node runs with the image's environment, user and entry
+# point in its own root directory and network namespace. Outside clients connect to the node's own address and through
+# mapped ports, also when the volume was created with other addresses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 for program in ip nft unshare chroot curl xz; do
@@ -16,7 +17,7 @@ unset KVSTORE_IN_CONTAINER_TEST KVSTORE_SERVER
 fail() { echo "$*"; cat "$home/log"; exit 1; }
 same() { [ "$1" = "$2" ] || fail "expected '$2', got '$1'"; }
 
-# The last stage of the Dockerfile; the runtime's image sets APP_UID.
+# The script reads the last stage of the Dockerfile, whose base image sets APP_UID.
 export APP_UID=1654
 stage=$(sed -e ':join' -e '/\\$/N; s/\\\n//; t join' "$root/Dockerfile" | tac | sed '/^FROM /q' | tac)
 instruction() { sed -n "s/^$1 //p" <<<"$stage"; }
@@ -54,7 +55,8 @@ if [ -f "$server.dll" ] || [ -f "$kvctl.dll" ]; then
 fi
 chroot "$image" sh -ec "$(instruction RUN)"
 
-# The host, here, has 127.0.0.1 and one end of a cable; the container has the other end. 8101 and 8301 of the host are mapped, as by -p 127.0.0.1:8101:7101 -p 127.0.0.1:8301:7301.
+# A veth pair connects the simulated host to the container. The host's ports 8101 and 8301 are mapped as with
+# -p 127.0.0.1:8101:7101 -p 127.0.0.1:8301:7301.
 mkdir -p /run/netns
 mount -t tmpfs netns /run/netns
 ip netns add node
@@ -73,7 +75,7 @@ table ip mapped {
 }
 RULES
 
-# run [NAME=VALUE...]: starts the container; what is given is as `docker run -e`.
+# run [NAME=VALUE...]: starts the container with these variables, like `docker run -e`.
 run() {
   ip netns exec node env -i HOME=/tmp "${environment[@]}" "$@" \
     chroot --userspec="$user:$user" "$image" "${entry[@]}" >"$home/log" 2>&1 &
@@ -88,7 +90,7 @@ stop() {
   same $code 0
 }
 at() { local endpoint=$1; shift; KVCTL_ENDPOINTS=http://$endpoint "$kvctl" "$@"; }
-# inside COMMAND...: as `docker exec`.
+# inside COMMAND...: runs the command in the container, like `docker exec`.
 inside() { ip netns exec node env -i HOME=/tmp "${environment[@]}" chroot --userspec="$user:$user" "$image" "$@"; }
 
 # The volume is the root of an ext4 file system.
@@ -105,7 +107,7 @@ same "$(at 127.0.0.1:8101 node list | grep -c 0.0.0.0:7101)" 0
 grep -q "set ClientAddress to the address for clients and ClientListenAddress to 0.0.0.0:7101" "$home/log" || fail "the node does not say what to set"
 stop
 
-# As the manual shows it for clients that have to be told another address, with the volume of before.
+# The node advertises another address to its clients, as the manual shows, and reuses the previous volume.
 run KVSTORE_ClientAddress=127.0.0.1:8101 KVSTORE_ClientListenAddress=0.0.0.0:7101 KVSTORE_PeerAddress=10.77.0.2:7201
 ready
 same "$(at 127.0.0.1:8101 get a)" 1
@@ -113,7 +115,7 @@ same "$(at 10.77.0.2:7101 node list | grep -c 127.0.0.1:8101)" 1
 same "$(at 10.77.0.2:7101 node list | grep -c 10.77.0.2:7201)" 1
 stop
 
-# The volume of the first release's image.
+# The node opens a volume that the first release's image created.
 find "$image/data" -mindepth 1 -delete
 tar xJf "$root/tests/releases/0.1.0/volume.tar.xz" -C "$image/data"
 chown -R "$user" "$image/data"
@@ -123,12 +125,12 @@ same "$(at 127.0.0.1:8101 get kept)" "since d5f1329"
 same "$(at 127.0.0.1:8101 put kept on)" "revision 2"
 stop
 
-# Beside a Kubernetes service of the same name.
+# The node starts with the variables that Kubernetes sets for a service named kvstore.
 run KVSTORE_PORT=tcp://10.96.0.7:7101 KVSTORE_SERVICE_HOST=10.96.0.7 KVSTORE_SERVICE_PORT=7101 KVSTORE_PORT_7101_TCP=tcp://10.96.0.7:7101
 ready
 stop
 
-# A volume that belongs to somebody else.
+# The volume belongs to another user.
 chown -R 0:0 "$image/data"
 chmod -R go-w "$image/data"
 run

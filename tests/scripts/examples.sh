@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Every example of kvctl's help, as it stands there, against a cluster of three nodes: each ends with exit code 0. (That the reviewed help is the real one, HelpTests show.)
+# Runs every example in kvctl's help, unchanged, against a three-node cluster. Each must exit with 0. HelpTests checks
+# that the reviewed help text matches the real one.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
 claim_cluster
-# The examples say `kvctl`, also to a shell of their own, and start clusters on the default ports in the present folder.
+# The examples call `kvctl` by name, also from subshells, and start clusters on the default ports in the working
+# directory.
 mkdir "$directory/bin"
 cat >"$directory/bin/kvctl" <<END
 #!/bin/sh
@@ -21,13 +23,14 @@ pass() { count=$((count + 1)); }
 fail() { echo "$1"; cat "$directory/out" "$directory/err"; exit 1; }
 run() { bash -c "$1" </dev/null >"$directory/out" 2>"$directory/err" || fail "exit code $?: $1"; }
 anew() { run "kvctl local down --wipe && kvctl local up"; }
-# Sets pid.
+# start EXAMPLE: runs the example in the background, and sets pid.
 start() {
   : >"$directory/out"
   bash -c "exec $1" </dev/null >"$directory/out" 2>"$directory/err" & pid=$!
 }
 
-# An example that goes on until it is interrupted, which is done once it has said something and what comes with it has run.
+# interrupted EXAMPLE COMMAND...: starts a long-running example, waits for its output, runs the command, and then
+# interrupts the example.
 interrupted() {
   local example=$1 code=0; shift
   start "$example"
@@ -39,7 +42,7 @@ interrupted() {
   [ $code -eq 0 ] || fail "exit code $code after an interrupt: $example"
 }
 
-# One that waits for a write.
+# written EXAMPLE: runs an example that waits for a write, and writes until it exits.
 written() {
   local example=$1
   start "$example"
@@ -47,7 +50,7 @@ written() {
   wait $pid || fail "exit code $?: $example"
 }
 
-# Users need TLS: their examples have a cluster of their own, which its profile names.
+# Users require TLS, so their examples run on a separate cluster, which its profile selects.
 secured() {
   [ -f .kvstore/profile.json ] || run "kvctl local down --wipe && kvctl local up --secure"
   run "unset KVCTL_ENDPOINTS; $1"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Commands under a lock, in real shells: nothing that they started outlives the lock, however it ends, and a terminal stays usable.
-# Job control gives each job a process group of its own, as in a shell that somebody types into.
-# Whoever runs the tests may ignore signals (nohup), and what a shell ignores when it starts it cannot take back.
+# Runs commands under a lock in real shells. No process that a command started may outlive the lock, however the lock is
+# released or lost, and the terminal must stay usable. Job control gives each job its own process group, as in an
+# interactive shell. The caller may ignore signals (nohup), and a shell cannot restore signals that were ignored when it
+# started.
 [ -n "${KVSTORE_SIGNALS:-}" ] || KVSTORE_SIGNALS=default exec env --default-signal=HUP,INT,QUIT,TERM,USR1,ABRT bash "$0"
 unset KVSTORE_SIGNALS
 set -euo pipefail -m
@@ -15,7 +16,8 @@ same() { [ "$1" = "$2" ] || fail "expected '$2', got '$1' from: $3"; }
 kvctl local up --nodes 1 --directory "$directory/c" --base-port "$base_port"
 export KVCTL_ENDPOINTS=http://127.0.0.1:$base_port directory
 
-# A job with a child, a child in a session of its own whose parent has ended, and one that takes no SIGTERM. It says who they are, and then goes on.
+# The job starts three processes: a child, an orphan in its own session, and one that ignores SIGTERM. It records their
+# process ids and keeps running.
 cat >"$directory/job" <<'JOB'
 sleep 1000 & echo $! >>"$directory/pids"
 (setsid sh -c 'echo $$ >>"$directory/pids"; exec sleep 1000' &)
@@ -27,14 +29,15 @@ trap 'exit 0' TERM
 while :; do sleep 0.05; done
 JOB
 
-# start NAME ARGUMENT...: the job under the lock NAME, in the background, up to where all of its processes run. Sets pid.
+# start NAME ARGUMENT...: runs the job under a lock in the background, waits for all of its processes to start,
+# and sets pid.
 start() {
   local name=$1; shift
   : >"$directory/pids"
   "$kvctl" "$@" -- sh "$directory/job" >"$directory/out" 2>"$directory/err" & pid=$!
   until [ "$(wc -l <"$directory/pids")" -eq 4 ]; do kill -0 $pid || fail "$name: ended by itself"; sleep 0.05; done
 }
-# ended NAME CODE: the job's end; nobody is left, and the lock is free at once.
+# ended NAME CODE: waits for the job to exit with CODE, and checks that none of its processes remains.
 ended() {
   local code=0 process
   wait $pid || code=$?
@@ -76,19 +79,19 @@ for signal in KILL SEGV; do
   nobody_left "SIG$signal"
 done
 
-# Nobody answers: the holder has to know by itself that its time is over.
+# The node is unresponsive, so the holder must detect by itself that its lease has expired.
 start "no renewal" lock silent-job --ttl 3s --timeout 1s
 kvctl local pause 1 --directory "$directory/c"
 ended "no renewal" 9
 kvctl local resume 1 --directory "$directory/c"
 
-# What goes on in the background when the command itself has ended.
+# Background processes are stopped when the command itself exits.
 : >"$directory/pids"
 code=0; kvctl lock job -- sh "$directory/job" 7 >"$directory/out" 2>"$directory/err" || code=$?
 same $code 7 "a command that leaves others behind"
 nobody_left "a command that leaves others behind"
 
-# Without a command a lost lock is 5, as ever.
+# Without a command, a lost lock gives exit code 5.
 : >"$directory/out"
 "$kvctl" lock job --ttl 3s >"$directory/out" 2>"$directory/err" & pid=$!
 until [ -s "$directory/out" ]; do kill -0 $pid || fail "lock without a command ended by itself"; sleep 0.05; done
@@ -98,7 +101,7 @@ same $code 5 "lock without a command, lost"
 
 # In a terminal: Ctrl-C reaches the command and not kvctl, and the command can read.
 if command -v script >/dev/null; then
-  # On one processor that nobody takes from it, the command runs before kvctl goes on.
+  # On a single CPU without wake-up preemption, the command runs before kvctl continues.
   if printf '%s\n' "glibc 2.35" "$(getconf GNU_LIBC_VERSION)" | sort -CV; then
     processor=$(grep -oP '^Cpus_allowed_list:\s*\K\d+' /proc/self/status)
     script -qec "exec taskset -c $processor chrt --batch 0 '$kvctl' lock job -- cat /proc/self/stat >'$directory/out'" /dev/null </dev/null >"$directory/err"
@@ -125,7 +128,7 @@ JOB
   same $code 3 "a command in a terminal"
   same "$(paste -sd ' ' "$directory/said")" "ready interrupted hello" "a command in a terminal"
 
-  # The terminal goes while the job is stopped by Ctrl-Z: kvctl has to wake up, and to end it.
+  # The terminal is closed while the job is suspended by Ctrl-Z. kvctl must wake up and terminate the job.
   cat >"$directory/stopped" <<'JOB'
 printf '%s\n' $$ $PPID >"$directory/pids"
 read -r word

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node that has nothing to do takes less than 150 MB, and a cluster of three less than 450 MB.
+# An idle node must use less than 150 MB of memory, and an idle three-node cluster less than 450 MB.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product

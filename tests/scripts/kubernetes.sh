@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# config/kubernetes without Kubernetes: three processes with the variables of its pods and the certificates of kustomization.yaml, each at the address of its service.
-# rollout.sh restarts them, starting while one node is down. chart.sh applies the files to an API server, and restarts nodes under load.
+# Tests config/kubernetes without Kubernetes. Three processes run with the pods' variables and the certificates from
+# kustomization.yaml, each at its service's address. rollout.sh restarts them, starting while one node is down. chart.sh
+# applies the files to an API server, and restarts nodes under load.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -17,7 +18,7 @@ fail() { echo "$1"; tail -n 5 ./*.log; exit 1; }
 manifest=$root/config/kubernetes/nodes.yaml
 
 kvctl() { "$kvctl" "$@"; }
-# What those commands ask of it: a service's address, and a secret of files.
+# This fake kubectl supports what those commands need: reading a service's address and creating a secret from files.
 kubectl() {
   case $* in
     *"get service"*) echo "127.0.1.${5#kvstore-}" ;;
@@ -36,7 +37,7 @@ start() {
     KVSTORE_PeerAddress="127.0.1.$1:7201" KVSTORE_HttpAddress="127.0.1.$1:7301" "$server" >>"node-$1.log" 2>&1 &
   processes[$1]=$!
 }
-# probe KIND NODE: the limit is there for a product that does not work.
+# probe KIND NODE: waits until the probe succeeds. The time limit only prevents a hang.
 probe() {
   local begin=$SECONDS url
   url=$(sed -nE "s|.*$1Probe.*path: ([/a-z]+).*scheme: (\w+).*|\2://127.0.1.$2:7301\1|p" "$manifest")

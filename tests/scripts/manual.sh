@@ -17,7 +17,7 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   snippets=$(mktemp -d)
   trap 'rm -rf "$snippets"' EXIT
   [ $# -gt 0 ] || "$root/tests/scripts/manual/build-snippets.sh" "$snippets"
-  # The manual's ports are those of a cluster that a developer may have running.
+  # A developer may have a cluster running on the manual's ports, so the script uses its own network namespace.
   KVSTORE_ALONE=$snippets/out/snippets "${unshare[@]}" --net bash "$0" "$@"
   exit
 fi
@@ -111,7 +111,7 @@ run_command() {
     printed=$(tr '\t' ' ' <"$home/out" | sed ':join; N; $!b join; s/\n/, /g')
     [ "$printed" = "${comment#=> }" ] || fail "expected '${comment#=> }', got '$printed': $command" ;;
   esac
-  # The page's C# signs in as the user who was just made.
+  # The page's C# snippet signs in as the user that was just created.
   if [[ $command == *"user add app --role app --with-password"* && -x $snippets ]]; then
     run_snippets as-user >"$home/out" 2>"$home/err" && grep -q 'user app may not read' "$home/out" || fail "the C# of a user"
   fi
@@ -166,7 +166,7 @@ for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort &
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac
   case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh, which has a store for it
   if grep -q '^```sh$' "$root/$page"; then
-    # A page that begins with tools/up means a new cluster.
+    # A page that begins with tools/up expects a new cluster.
     case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;; esac
     tools/up >"$home/out" 2>"$home/err" || fail "tools/up"
     run_blocks

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# What config/ has for those who operate nodes, read by the programs that it is for; monitoring/install-tools.sh fetches some of them.
+# Validates the operational files in config/ with the programs that consume them. monitoring/install-tools.sh installs
+# some of these programs.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$root"
 PATH=$PATH:$root/artifacts/monitoring/bin
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT
-# has PROGRAM: else what it reads is not checked here.
+# has PROGRAM: true if the program is installed. Otherwise it reports that the program's checks are skipped.
 has() { command -v "$1" >/dev/null || { echo "skipped $1: it is missing"; return 1; }; }
 
 if has promtool; then
@@ -16,13 +17,13 @@ if has promtool; then
   while read -r alert; do
     grep -q "alertname=\"$alert\"" tests/scripts/monitoring/alerts.test.yml || { echo "$alert has no test"; exit 1; }
   done < <(sed -n 's/.*- alert: //p' config/prometheus/alerts.yml)
-  # The dashboard's queries, as if they were rules.
+  # The dashboard's queries are wrapped in rules, so that promtool can check them.
   { echo "groups: [{ name: dashboard, rules: ["; grep -oE '"expr": "([^"\\]|\\.)*"' config/grafana/dashboard.json | sort -u | awk '{ print "{ record: panel_" NR ", " $0 " }," }'; echo "] }]"; } >"$home/dashboard.yml"
   promtool check rules "$home/dashboard.yml" | grep -E '[1-9][0-9] rules found'
 fi
 
 if has systemd-analyze; then
-  # It wants the program to be there, and only tells of settings that it does not know.
+  # systemd-analyze requires the program to exist. It only warns about unknown settings, so any output is a failure.
   sed 's|^ExecStart=[^ ]*|ExecStart=/bin/true|' config/systemd/kvstore.service >"$home/kvstore.service"
   systemd-analyze verify "$home/kvstore.service" 2>&1 | tee "$home/said"
   [ ! -s "$home/said" ]

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
-# No call fails while nodes come, go and are replaced.
+# Checks that no call fails while nodes are added, removed and replaced.
 set -euo pipefail
 "$(dirname "$0")/../../tools/dev/nodes-test" 0 | sed 's/^/= /'

@@ -1,6 +1,11 @@
 #!/usr/bin/env bash
-# The packages as their users meet them, warnings being errors: the programs of docs/start, a client and a node in a host, in new projects outside the checkout. Installed beside other gRPC packages;
-# by project references into a checkout inside another repository, with central package versions and without; trimmed; native; the client newer than the node; the client on .NET 8; KvStore.Testing. And kvctl as a .NET tool.
+# Uses the packages as an application would, in new projects outside the checkout and with warnings as errors. The
+# programs are those of docs/start: a client, and a node embedded in a host. The cases are:
+#   - packages installed beside other gRPC packages
+#   - project references to a checkout inside another repository, with and without central package versions
+#   - trimmed and native builds
+#   - a client that is newer than the node, and a client on .NET 8
+#   - KvStore.Testing, and kvctl as a .NET tool
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -17,13 +22,13 @@ cleanup() {
 trap cleanup EXIT
 cd "$directory"
 
-# quietly COMMAND...: its output only when it fails.
+# quietly COMMAND...: prints the command's output only if it fails.
 quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
 
-# snippet PAGE: its first piece of C#.
+# snippet PAGE: prints the page's first C# block.
 snippet() { sed -n '/^```csharp$/,/^```$/p; /^```$/q' "$root/docs/start/$1.md" | grep -v '^```'; }
 client_program() { snippet client | sed 's|"http://127.0.0.1:7101"|args[0]|'; }
-# A node when there are settings, else the client.
+# Prints a program that runs a node if it is given settings, and the client otherwise.
 service_program() {
   { snippet client; snippet embedded-node; } | grep '^using '
   echo 'if (args.Length > 1) {'; snippet embedded-node | grep -v '^using '
@@ -31,7 +36,7 @@ service_program() {
   echo '}'
 }
 
-# project DIRECTORY REFERENCE...: references as XML elements.
+# project DIRECTORY REFERENCE...: creates a project. Each reference is an XML element.
 project() {
   local at=$1; shift
   mkdir -p "$at"
@@ -51,7 +56,8 @@ project() {
 END
 }
 
-# tour NAME ENDPOINTS COMMAND...: the manual's client prints what is there, then each change until it is stopped.
+# tour NAME ENDPOINTS COMMAND...: runs the manual's client, which prints the existing keys and then each change until it
+# is stopped.
 tour() {
   local name=$1 endpoints=$2 pid; shift 2
   "$kvctl" put user/1 ada --endpoints "$endpoints" --timeout 60s >/dev/null
@@ -66,7 +72,7 @@ tour() {
   echo "= $name"
 }
 
-# with_node NAME COMMAND...: the same program as a node of its own, and as its client.
+# with_node NAME COMMAND...: runs the same program twice, as an embedded node and as that node's client.
 with_node() {
   local name=$1 port=$((base_port + 5)) node; shift
   "$@" --KvStore:DataDirectory="$directory/data" --KvStore:ClientAddress=127.0.0.1:$port --KvStore:PeerAddress=127.0.0.1:$((port + 100)) --KvStore:HttpAddress=127.0.0.1:$((port + 200)) \
@@ -133,7 +139,7 @@ quietly dotnet build testing -c Release -o testing/out
 quietly testing/out/app
 echo "= packages, KvStore.Testing"
 
-# A checkout inside another repository with rules of its own, which end where it begins.
+# The checkout is inside another repository, whose build settings must not apply to it.
 mkdir -p other/kvstore
 tar c -C "$root" --exclude=./.git --exclude=bin --exclude=obj --exclude=./artifacts --exclude=./.kvstore --exclude='./.bench.*' --exclude=./jepsen/results . | tar x -C other/kvstore
 cat >other/Directory.Build.targets <<END

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What tools/up shows works when it is pasted, in the shell that called it.
+# The commands that tools/up prints must work when they are pasted into the shell that ran it.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -8,7 +8,7 @@ unset KVCTL_ENDPOINTS KVCTL_COMMAND
 trap '"$kvctl" local down --wipe --directory "$directory/c" >/dev/null 2>&1 || true; rm -rf "$directory"' EXIT
 for folder in "$root" "$directory"; do
   cd "$folder"
-  # Another kvctl that is installed would hide that this one is not.
+  # PATH is reduced, because another installed kvctl would hide that this checkout's kvctl is not on it.
   env PATH=/usr/bin:/bin:"$(dirname "$(command -v dotnet)")" "$root/tools/up" --directory "$directory/c" --base-port "$base_port" >"$directory/out"
   sed -n '/^Try:/,$s/^  //p' "$directory/out" >"$directory/try"
   env PATH=/usr/bin:/bin:"$(dirname "$(command -v dotnet)")" bash -euo pipefail "$directory/try" >"$directory/said" || { cat "$directory/try"; exit 1; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Every planted bug is found where it is known to show.
+# Checks that each planted bug is detected by the run that is known to expose it.
 set -euo pipefail
 "$(dirname "$0")/../../tools/simulate" --plants pinned
 "$(dirname "$0")/../../tools/simulate" metamorphic --plants all

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Backups in a real S3 store, SeaweedFS, in a network of its own: the manual's page, files of full size, a backup that keeps going, and what the store refuses.
+# Tests backups against SeaweedFS, a real S3 store, in a separate network namespace. It covers the manual's page,
+# full-size files, a continuous backup, and requests that the store refuses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
@@ -27,7 +28,7 @@ store() {
   curl -fsS -m 20 -X "$1" "http://127.0.0.1:8333/$2" --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret \
     -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:3}" >out 2>err
 }
-# until_so COMMAND…: the limit is there for what does not work.
+# until_so COMMAND…: retries the command until it succeeds. The time limit only prevents a hang.
 until_so() {
   local begin=$SECONDS
   until "$@"; do

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A plain cluster of three becomes secured, and all its certificates are renewed, as the manual's page Security tells
-# it: under kvctl bench all the time, and no call fails.
-# usage: securing.sh [--new-authority]    then it changes to another authority, too, which takes half a minute more
+# Secures a plain-text three-node cluster and renews all its certificates, as the manual's security page describes.
+# kvctl bench runs throughout, and no call may fail.
+# usage: securing.sh [--new-authority]    The option also rotates the CA, which takes another half minute.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -12,13 +12,13 @@ fail() { echo "$1"; tail -n 20 ./*.out .kvstore/node-*/log; exit 1; }
 KVCTL_ENDPOINTS=${KVCTL_ENDPOINTS#http://}
 declare -A loads
 
-# await COMMAND...: until it succeeds; the limit only ends a run that hangs.
+# await COMMAND...: retries the command until it succeeds. The time limit only prevents a hang.
 await() {
   local limit=$((SECONDS + 120))
   until "$@" >awaited.out 2>&1; do [ $SECONDS -lt $limit ] || fail "never: $*"; sleep 0.2; done
 }
 
-# A load is known by the length of its first key, which is bench/ filled up with zeros.
+# Each load is identified by the length of its first key, which is bench/ padded with zeros.
 key_of() { printf "%-$1s" bench/ | tr ' ' 0; }
 writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
 
@@ -46,7 +46,7 @@ restart_with() {
   done
 }
 
-# taken COUNT: every node has taken up new files so often.
+# taken COUNT: true if every node has reloaded its certificate at least COUNT times.
 taken() {
   for node in 1 2 3; do [ "$(grep -c 'New certificate' .kvstore/node-$node/log)" -ge "$1" ] || return; done
 }

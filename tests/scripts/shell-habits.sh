@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# kvctl as people use it in shells: pipes whose reader goes, closed streams, data that looks like something else, keys in other encodings, a cluster without a quorum.
+# Tests kvctl in everyday shell use: pipes whose reader exits, closed streams, data that looks like options, keys in
+# other encodings, and a cluster without a quorum.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -7,18 +8,19 @@ claim_cluster
 kvctl() { "$kvctl" "$@"; }
 trap 'kvctl local down --wipe --directory "$directory/c" >/dev/null 2>&1 || true; rm -rf "$directory"' EXIT
 same() { [ "$1" = "$2" ] || { echo "$3: expected '$2', got '$1'"; exit 1; }; }
-# gives CODE OUTPUT ARGUMENT...: kvctl's exit code and what it prints, on either stream.
+# gives CODE OUTPUT ARGUMENT...: checks kvctl's exit code and its combined standard output and error.
 gives() {
   local code=0 expected=$1 output=$2 printed; shift 2
   printed=$(kvctl "$@" 2>&1) || code=$?
-  # Said after a second, by a busy machine too.
+  # kvctl prints this notice after one second, which any call can take on a busy machine.
   printed=${printed#kvctl: still working …$'\n'}
   same "$code" "$expected" "exit code of kvctl $*: $printed"
   case $printed in $output) ;; *) echo "kvctl $*: expected '$output', got '$printed'"; exit 1 ;; esac
 }
 kvctl local up --nodes 3 --directory "$directory/c" --base-port "$base_port"
 
-# A reader that has what it wanted. Its writer ends, whether or not there is more to print; a time limit would be exit code 124.
+# When the reader of a pipe exits, kvctl must exit too, even if it has nothing more to print. A timeout would give exit
+# code 124.
 ends() { same "$(timeout 60 bash -c "\"\$0\" $1 | head -n 1 | wc -l" "$kvctl")" 1 "a reader that goes from kvctl $1"; }
 kvctl put app/1 1 >/dev/null; for i in $(seq 2 20); do kvctl put "app/$i" "$i" >/dev/null; done
 ends "watch --prefix app/1 --from-revision 1"
@@ -29,7 +31,7 @@ ends "elect observe habits"
 ends "scan app/"
 same "$(kvctl lock describe habits -o json | grep -c '"holder": null')" 1 "the lock behind a reader that has gone"
 
-# Closed streams.
+# kvctl works with closed standard streams.
 kvctl put closed 1 >&-; same "$(kvctl get closed)" 1 ">&-"
 kvctl put closed 2 <&- >/dev/null; same "$(kvctl get closed)" 2 "<&-"
 code=0; kvctl put closed - <&- 2>"$directory/err" || code=$?
@@ -41,7 +43,7 @@ same "$code $(grep -vc "still working" "$directory/err")" "1 1" "a full disk beh
 { kvctl get closed; kvctl get closed; } >"$directory/both"
 same "$(wc -l <"$directory/both")" 2 "one file for two commands"
 
-# Data and options.
+# Data must not be mistaken for options.
 echo content >"$directory/daily"
 (cd "$directory"; gives 0 'revision *' put job/cron @daily)
 same "$(kvctl get job/cron)" @daily "a value that begins with @"
@@ -50,7 +52,7 @@ gives 0 'revision *' put job/cron -7
 gives 0 'revision *' put job/cron -- --keysonly
 same "$(kvctl get job/cron)" --keysonly "a value behind --"
 
-# Keys and values that are no UTF-8, here Latin-1: each is itself.
+# Keys and values that are not UTF-8 (here Latin-1) keep their exact bytes.
 kvctl put $'caf\xe9' one >/dev/null; kvctl put $'caf\xe8' $'\xe9' >/dev/null
 same "$(kvctl scan 636166 --keys-only --key-encoding hex | tr '\n' ' ')" "636166e8 636166e9 " "keys in Latin-1"
 same "$(kvctl get 636166e9 --key-encoding hex)" one "a key in hexadecimal"
@@ -61,19 +63,20 @@ kvctl lock bytes -- sh -c 'printf %s "$1"' sh $'\xe9' >"$directory/out"
 same "$(od -An -tx1 <"$directory/out" | tr -d ' ')" e9 "an argument of a command under a lock"
 gives 2 '*NAME must be UTF-8, but is 0xe9*' lock $'\xe9'
 
-# Many keys at once, and times of days.
+# These commands delete many keys at once, and take durations of several days.
 gives 0 20 del --prefix app/
 gives 0 0 scan app/ --count
 gives 2 '*an empty prefix or interval is not accepted*' del --prefix ""
 lease=$(kvctl lease grant 48h); gives 0 '*172800000*' lease ttl "$lease"
 kvctl lock habits --ttl 48h --wait 48h -- true
 
-# All nodes die at once, and are started again in the same breath.
+# All nodes are killed at once and restarted immediately.
 xargs kill -9 <<<"$(kvctl local status --directory "$directory/c" -o json | grep -oE '"process": *[0-9]+' | grep -oE '[0-9]+')"
 kvctl local up --nodes 3 --directory "$directory/c" --base-port "$base_port" 2>"$directory/err" >/dev/null || { cat "$directory/err"; exit 1; }
 same "$(kvctl get closed)" 4 "a value after a crash of all nodes"
 
-# Without a quorum a time limit is one all the same: 2 s, where a call takes 10. More than 6 s would be exit code 124.
+# --wait also applies without a quorum: the command gives up after 2 s, although a call's timeout is 10 s. After 6 s,
+# the exit code would be 124.
 for node in 2 3; do kvctl local kill $node --directory "$directory/c"; done
 for words in "lock habits" "elect habits me"; do
   code=0; timeout 6 "$kvctl" $words --wait 2s -- true 2>"$directory/err" || code=$?

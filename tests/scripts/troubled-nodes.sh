@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Real nodes that miss more than the log holds, fill their disk, cannot read their records, lose their quorum and their replicas.
+# Tests real nodes that fall behind the retained log, fill their disk, cannot read their records, and lose their quorum
+# and their replicas.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -16,7 +17,7 @@ third=.kvstore/node-3
 trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down >/dev/null 2>&1; umount $third || true; rm -rf "$home"' EXIT
 fail() { echo "$1"; tail -n 12 out .kvstore/node-*/log; exit 1; }
 run() { "$kvctl" "$@" >out 2>&1 || fail "kvctl $*: exit code $?"; }
-# await WHAT COMMAND...: the limit is for a product that does not work.
+# await WHAT COMMAND...: retries the command until it succeeds. The time limit only prevents a hang.
 await() {
   local what=$1 until=$((SECONDS + 120)); shift
   until "$@" >out 2>&1; do [ $SECONDS -lt $until ] || fail "still not so: $what"; sleep 0.1; done
@@ -54,7 +55,7 @@ run get a
 mount -o remount,size=2g $third
 await "writes go on" "$kvctl" put full 1
 
-# Records that are in memory no more cannot be read.
+# Truncating the log files makes the records unreadable that are no longer in memory.
 truncate -s 0 $third/groups/[1-4]/store-*/hlog.log.*
 keys() { "$kvctl" scan bench "$@" | wc -l; }
 group=$("$kvctl" cluster map | awk '$1 == "default" { print $(NF - 1); exit }')

@@ -109,7 +109,7 @@ start_manager() {
 
 # ---- assertions ----
 
-within() { # SECONDS COMMAND...: until it succeeds
+within() { # SECONDS COMMAND...: retries the command until it succeeds
   local end=$((SECONDS + $1))
   until "${@:2}" >"$work/attempt" 2>&1; do
     ((SECONDS < end)) || { echo "not within $1 s: ${*:2}"; tail -n 3 "$work/attempt"; return 1; }
@@ -118,7 +118,7 @@ within() { # SECONDS COMMAND...: until it succeeds
 }
 same() { [[ $1 == "$2" ]] || { echo "expected '$2', got '$1'"; return 1; }; }
 prints() { same "$("${@:2}")" "$1"; }
-refused() { # TEXT COMMAND...: it fails, and says so
+refused() { # TEXT COMMAND...: the command must fail and print TEXT
   local said
   said=$("${@:2}" 2>&1) && { echo "was not refused: ${*:2}"; return 1; }
   [[ $said == *"$1"* ]] || { echo "expected '$1', got '$said'"; return 1; }
@@ -126,7 +126,7 @@ refused() { # TEXT COMMAND...: it fails, and says so
 field() { k get "${@:2}" -o "jsonpath={$1}"; }
 gone() { refused NotFound k get "$@"; }
 count() { k get "$@" -o name | wc -l; }
-member() { grep -o "\"$1\":\"\?[^\",}]*" | sed -n '1s/^[^:]*:"\?//p'; } # the first one of that name, in compact JSON
+member() { grep -o "\"$1\":\"\?[^\",}]*" | sed -n '1s/^[^:]*:"\?//p'; } # Prints the first member with this name in compact JSON.
 names() { grep -o '"metadata":{"name":"[^"]*' | sed 's/.*"//' | xargs; }
 events() { sed -n 's/^{"type":"\([A-Z]*\)".*"metadata":{"name":"\([^"]*\)".*/\1:\2/p' | xargs; }
 path() { echo "/api/v1/namespaces/$1/${2,,}s"; }
@@ -172,7 +172,7 @@ racing_updates() {
   prints 'x x x x x x x x' field '.data.*' configmap race
 }
 
-# Later pages show the state of the first one's revision, whatever is written in between.
+# Later pages show the state at the first page's revision, regardless of writes in between.
 paged_list() {
   local space=page-${1,,} page next all i
   k create namespace "$space" && for i in {10..34}; do object "$1" "$space" "o$i"; done | k create -f - || return
@@ -188,7 +188,7 @@ paged_list() {
   same "$all" "$(echo o{10..34})" && same "$(member continue <<<"$page")" ''
 }
 
-# Two events lie in the history when the watch begins, two come while it runs.
+# Two events are already in the history when the watch starts, and two arrive while it runs.
 watch_from_version() {
   local space=watch-${1,,} from watcher
   k create namespace "$space" && from=$(k get --raw "$(path "$space" "$1")" | member resourceVersion) &&
@@ -204,8 +204,8 @@ future_version() {
     k get --raw "$(path default Secret)?resourceVersion=9000000000000000000&resourceVersionMatch=Exact"
 }
 
-# After a write of another kind the cache is fresh only by the answer to a progress request. Without one the API server
-# waits 3 s and reads from the store instead, which only its metrics show.
+# After a write to another resource type, only the response to a progress request shows that the cache is current.
+# Without that response, the API server waits 3 s and reads from the store instead, which only its metrics reveal.
 consistent_list_from_cache() {
   needs_progress || return
   local i
@@ -241,7 +241,7 @@ END
     prints two field .spec widget w && prints 1 count widgets
 }
 
-# One value above 1 MiB, and one answer above gRPC's usual 4 MiB.
+# Tests a value above 1 MiB, and a response above gRPC's default limit of 4 MiB.
 large_objects() {
   local i
   widget large "$(filler 1400000)" | k create -f - && k label widget large a=b &&
@@ -312,7 +312,7 @@ restart() {
     ((after > before))
 }
 
-# A watch may begin at the very revision that was compacted to, so the wait is for a later one.
+# A watch may start exactly at the compaction revision, so this check waits for a later compaction.
 compaction() {
   local secrets page old later
   secrets=$(path default Secret)

@@ -14,10 +14,10 @@ esac
 
 fail() { echo "$proof: $*"; exit 1; }
 
-# skip REASON: ends a proof that cannot run on this machine.
+# skip REASON: exits from a proof that cannot run on this machine.
 skip() { echo "skipped $proof: $*"; exit 0; }
 
-# missing WHAT: like skip, but a failure where the programs should have been installed.
+# missing WHAT: like skip, but fails on a machine where the programs should have been installed.
 missing() {
   [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || fail "$* is missing"
   skip "$* is missing (tools/dev/etcd-compatibility --install)"
@@ -43,7 +43,8 @@ install_debian() {
 
 kubernetes_checks=$root/tests/etcd/kubernetes/checks.sh
 
-# need_kubernetes: installs Kubernetes and exits under --install, and otherwise ends the proof if it is missing.
+# need_kubernetes: with --install, installs Kubernetes and exits. Otherwise it exits from the proof if Kubernetes is
+# missing.
 need_kubernetes() {
   if "$kubernetes_checks" --installed; then
     [ $mode != install ] || exit 0

@@ -27,7 +27,7 @@ cat >snippets.csproj <<END
 </Project>
 END
 
-# The variables that the pages take for given. This file must add no namespace to the snippets.
+# These are the variables that the pages assume to exist. This file must not import a namespace into the snippets.
 cat >Context.cs <<'END'
 global using static Context;
 using KvStore.Client;

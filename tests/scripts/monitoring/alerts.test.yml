@@ -1,4 +1,4 @@
-# Each alert, made to fire and to end again by what nodes would tell; no other one fires meanwhile.
+# Makes each alert fire and resolve with the metrics that nodes would report, and checks that no other alert fires.
 # promtool test rules tests/scripts/monitoring/alerts.test.yml
 rule_files: [../../../config/prometheus/alerts.yml]
 evaluation_interval: 15s

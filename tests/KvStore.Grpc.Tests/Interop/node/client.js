@@ -1,4 +1,5 @@
-// @grpc/grpc-js, gRPC in JavaScript without the C core, as the client of a node.   client.js HOST:PORT PROTO_FOLDER, with NODE_PATH at its node_modules
+// Tests a node with @grpc/grpc-js, the JavaScript implementation of gRPC that does not use the C core.
+// usage: client.js HOST:PORT PROTO_FOLDER    NODE_PATH must name the node_modules directory.
 'use strict';
 
 const assert = require('node:assert');
@@ -30,7 +31,7 @@ async function expectStatus(code, promise) {
   throw new Error(`expected ${status[code]}, got success`);
 }
 
-// The end of a stream, which rejects with its status.
+// Resolves when the stream ends, and rejects with the stream's status if it fails.
 const ended = (stream) => new Promise((resolve, reject) => { stream.on('end', resolve); stream.on('error', reject); });
 
 const checks = {

@@ -119,7 +119,7 @@ def gzip_request():
 
 @check
 def deadline_of_a_call_and_of_a_stream():
-    # A timeout of 0 is rounded up to a millisecond, in which a put can be done.
+    # A timeout of 0 is rounded up to one millisecond, which can be enough for a put to complete.
     expect(CODE.DEADLINE_EXCEEDED, lambda: put(kv_pb2.PutRequest(key=b"late", value=b"1"), timeout=-1))
     responses, done = watching(b"quiet", timeout=0.2)
     expect(CODE.DEADLINE_EXCEEDED, lambda: list(responses))
@@ -212,7 +212,7 @@ def health_check():
 
 @check
 def pings_without_calls_are_borne():
-    # Kestrel answers pings whatever their number; a connection that is pinged once a second stays usable.
+    # Kestrel answers any number of pings, so a connection that is pinged once per second stays usable.
     options = [("grpc.keepalive_time_ms", 1000), ("grpc.keepalive_permit_without_calls", 1), ("grpc.http2.max_pings_without_data", 0)]
     with grpc.insecure_channel(sys.argv[1], options=options) as pinging:
         responses, done = watching(b"quiet", on=pinging, timeout=2.5)
