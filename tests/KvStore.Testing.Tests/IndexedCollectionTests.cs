@@ -152,7 +152,8 @@ public sealed class IndexedCollectionTests(OneNode node)
 
         Assert.Equal(1, await _client.WithKeyspace("tracker").Indexes.CountAsync("issues/", "slug"));
         Assert.Empty(await _client.Indexes.ListAsync());
-        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => _client.RunAsync(tx => issues.CountAsync(tx, BySlug)));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => _client.RunAsync(tx => issues.CountAsync(tx, BySlug)));
         var snapshot = await _client.Keyspace("tracker").SnapshotAsync();
         await Assert.ThrowsAsync<KvInvalidArgumentException>(() => issues.QueryAsync(snapshot, BySlug));
     }
@@ -163,7 +164,8 @@ public sealed class IndexedCollectionTests(OneNode node)
         await Member.Collection(_client, Member.ByEmail, Member.ByCity).PutAsync(new(1, "ann"));
         var before = await _client.GetAsync(KvKey.Of("members", 1));
         var byEmail = KvIndex.Unique<Member>("email", member => member.Email);
-        var (mixed, adopted) = (Member.Collection(_client, byEmail, Member.ByCity), Member.Collection(_client, byEmail));
+        var mixed = Member.Collection(_client, byEmail, Member.ByCity);
+        var adopted = Member.Collection(_client, byEmail);
 
         await mixed.BuildIndexesAsync();
         await Assert.ThrowsAsync<KvUniqueViolationException>(() => mixed.PutAsync(new(2, "ann")));
