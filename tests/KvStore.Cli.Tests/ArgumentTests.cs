@@ -4,10 +4,12 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>What is data stays data, byte by byte; what is a misspelt option is none.</summary>
+/// <summary>
+/// Arguments that are data are preserved byte for byte, and a misspelt option is not treated as data.
+/// </summary>
 public sealed class ArgumentTests : IClassFixture<SingleNode>
 {
-    /// <summary>"café" in Latin-1, and another word of which nothing but the last letter differs.</summary>
+    /// <summary>"café" in Latin-1, and a word that differs from it only in the last letter.</summary>
     private static readonly byte[] Latin1 = [0x63, 0x61, 0x66, 0xE9], Other = [0x63, 0x61, 0x66, 0xE8];
 
     private readonly SingleNode _node;

@@ -2,7 +2,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Locations with partial, corrupt, renamed and foreign backups, as kvctl's users meet them.</summary>
+/// <summary>How kvctl handles locations with partial, corrupt, renamed and foreign backups.</summary>
 public sealed class BackupLocationTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-location-").FullName;

@@ -5,7 +5,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Taking backups: what is in them, what stops them, and that nothing damaged passes for one.</summary>
+/// <summary>
+/// Covers the contents of backups, the failures that stop a backup, and the detection of corrupt backups.
+/// </summary>
 public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private static readonly string Filled =

@@ -3,8 +3,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Cli.Tests;
 
 /// <summary>
-/// Bad input to a real node by way of kvctl: one line that names what and why, the exit code of the table, and nothing
-/// applied.
+/// Bad input through kvctl to a real node produces a one-line error with the cause and the documented exit code, and
+/// changes no data.
 /// </summary>
 public sealed class BadInputTests : IClassFixture<BadInputTests.ShortHistory>
 {
@@ -45,7 +45,7 @@ public sealed class BadInputTests : IClassFixture<BadInputTests.ShortHistory>
         await using var client = await SingleNode.ConnectAsync([_node.Endpoint]);
         for (var i = 0; i < 250; i++) await client.PutAsync("history", $"{i}");
         CliRun run;
-        // Before the leader has proposed to compact it the first event is still told.
+        // The watch still returns the first event until the leader has compacted it.
         do run = await CliRun.OfAsync(["watch", "history", "--from-revision", "1", "--count", "1"], _node.Endpoint);
         while (run.ExitCode == 0);
         Assert.Equal(1, run.ExitCode);

@@ -37,7 +37,7 @@ public sealed class CommandTests
             + "--help\n");
     }
 
-    /// <summary>The nodes here know no call about members, as those of the first release.</summary>
+    /// <summary>These nodes do not implement the membership calls, like nodes of the first release.</summary>
     [Fact]
     public async Task A_node_of_an_earlier_release_is_named_as_the_reason()
     {

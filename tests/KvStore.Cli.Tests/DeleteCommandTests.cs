@@ -2,7 +2,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Deleting many keys: no more and no fewer than were named.</summary>
+/// <summary>A bulk delete removes exactly the keys that were specified.</summary>
 public sealed class DeleteCommandTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private static readonly string[] Keys = ["a", "us", "user", "user/1", "user/2", "user/3", "user0", "user1/x",

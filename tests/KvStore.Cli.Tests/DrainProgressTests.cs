@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>What `kvctl node drain` says while it waits: what is left, why, and how long that takes.</summary>
+/// <summary>The progress output of `kvctl node drain`: the remaining work, its cause and the estimated time.</summary>
 public sealed class DrainProgressTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 2, 3, 4, 5, TimeSpan.Zero);

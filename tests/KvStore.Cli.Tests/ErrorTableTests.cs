@@ -9,7 +9,7 @@ using KvStore.Server.Tests;
 namespace KvStore.Cli.Tests;
 
 /// <summary>
-/// docs/reference/errors.md has a row for each error code, with what server, SDK and kvctl make of it.
+/// docs/reference/errors.md has a row for each error code that shows how the server, the SDK and kvctl report it.
 /// </summary>
 public sealed partial class ErrorTableTests
 {
@@ -31,7 +31,7 @@ public sealed partial class ErrorTableTests
             (int)ExitCodes.Of(exception));
     }
 
-    /// <summary>One for each code in the first column.</summary>
+    /// <summary>Returns one row for each code in the line's first column.</summary>
     private static IEnumerable<Row> RowsIn(string line)
     {
         if (!line.StartsWith("| `", StringComparison.Ordinal)) return [];

@@ -3,7 +3,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Taking data out and in: what export prints, import takes, and nothing is lost on the way.</summary>
+/// <summary>Import accepts the output of export, and the round trip loses no data.</summary>
 public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
 {
     /// <summary>As <c>etcdctl get --prefix "" -w json</c> prints it: two keys, one of them empty and with a

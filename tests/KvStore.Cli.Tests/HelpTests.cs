@@ -7,9 +7,7 @@ using KvStore.Cli.Streams;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>
-/// The help of every command as a file that is reviewed. Run with KVSTORE_REWRITE=1 to write it anew.
-/// </summary>
+/// <summary>Compares the help of every command with a golden file. KVSTORE_REWRITE=1 regenerates the file.</summary>
 public sealed class HelpTests
 {
     [Fact]
@@ -61,7 +59,7 @@ public sealed class HelpTests
         {
             var example = Examples.Of(command);
             Assert.False(string.IsNullOrEmpty(example), command.Name);
-            // What a shell would put in the place of a command in parentheses is a word, here as there.
+            // A command or process substitution is replaced with one word, as in a shell, and is parsed separately.
             var inner = Regex.Match(example, @"[$<]\((kvctl[^)]*)\)").Groups[1];
             var whole = inner.Success ? Regex.Replace(example, @"[$<]\(kvctl[^)]*\)", "1") : example;
             foreach (var line in whole.Split(["&&", " | "], StringSplitOptions.None).Append(inner.Value).Select(l => l.Trim()).Where(

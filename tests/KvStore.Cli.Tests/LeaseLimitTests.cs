@@ -4,7 +4,7 @@ using KvStore.StateMachine.Leases;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>One limit for servers, SDK and kvctl: docs/guide/leases.md names it.</summary>
+/// <summary>The server, the SDK and kvctl share one limit, which is documented in docs/guide/leases.md.</summary>
 public sealed class LeaseLimitTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

@@ -12,7 +12,7 @@ public sealed class ProfileTests : IDisposable
     public async Task What_is_given_otherwise_comes_before_the_profile()
     {
         new Profile { Endpoints = "127.0.0.1:1", AuthorityFile = "ca.crt" }.Write(File);
-        // The path is looked for beside the profile, and the endpoint is not asked before.
+        // The path is resolved relative to the profile, and the file is read before the endpoint is contacted.
         await Refuses(["get", "a", "--profile", File], $"{Path.Combine(_directory, "ca.crt")} cannot be read");
         await Refuses(["get", "a", "--profile", File, "--ca", "other.crt"], "other.crt cannot be read");
         await Refuses(["get", "a", "--profile", File, "--endpoints", "http://127.0.0.1:1", "--timeout", "1s"],

@@ -31,7 +31,7 @@ public sealed class RecoveryPlanTests
     {
         var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)))
             with { Ranges = [new KvRangePlace(4, 1, 8, "default", default)] };
-        // A stopped replica is none, nor one that was removed.
+        // Neither a stopped replica nor a removed replica counts as a survivor.
         var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2, 3, 5],
             [Node(1, Replica(7, 11), Replica(8, 1)), Node(4, Replica(8, 15, role: "stopped"))]));
         Assert.Equal(

@@ -138,7 +138,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         return run;
     }
 
-    /// <summary>An hour passes between two readings.</summary>
+    /// <summary>A clock that advances by an hour on each reading.</summary>
     private sealed class RacingClock : TimeProvider
     {
         private long _hours;

@@ -3,8 +3,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>A backup of one cluster in another one: what was there is there, and nobody takes the one for the
-/// other.</summary>
+/// <summary>
+/// Restoring a backup into another cluster preserves the data, and clients cannot confuse the two clusters.
+/// </summary>
 public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-restore-").FullName;
@@ -38,7 +39,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         var left = await after.Leases.TimeToLiveAsync((await after.GetAsync("leased"))!.Value.Lease);
         Assert.InRange(left.Remaining, TimeSpan.FromMinutes(50), TimeSpan.FromHours(1));
 
-        // What was given out before is behind all that is given out now.
+        // New lease ids and revisions are greater than all those that the old cluster issued.
         const ulong LeaseNumbers = 1UL << 43;
         Assert.True(left.Id.Value % LeaseNumbers > lease.Value % LeaseNumbers + 1_000_000);
         Assert.True((await after.PutAsync("w", "next")).Revision > revision + 1_000_000);
@@ -122,7 +123,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     private static async Task<string> ExportAsync(SingleNode node) =>
         (await RunAsync(node, "export", "--all-keyspaces")).Output;
 
-    /// <summary>Leases have other ids than before.</summary>
+    /// <summary>The restore assigns new lease ids, so the comparison ignores them.</summary>
     private static string Unleased(string lines) =>
         System.Text.RegularExpressions.Regex.Replace(lines, "\"lease\":\"[^\"]*\"", "\"lease\":");
 

@@ -11,7 +11,7 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>A cluster with users, saved by one who may do nothing else.</summary>
+/// <summary>Backups of a cluster with users, taken by a user who may do nothing else.</summary>
 public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
 {
     private readonly string _backups = Directory.CreateTempSubdirectory("kvstore-users-").FullName;
@@ -54,7 +54,7 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         }
         await File.WriteAllBytesAsync(file, bytes);
 
-        // The full backup alone, and then the user whom only the log has.
+        // The first restore uses only the full backup. The second adds the user that exists only in the log.
         Assert.Equal("1\n", (await RunAsync(_new, root, "restore", Path.GetDirectoryName(file)!)).Output);
         Assert.Equal(8, (await RunAsync(_new, late, "get", "app/1")).ExitCode);
         Assert.Equal(0, (await RunAsync(_new, root, "restore", _backups, "--users", "only")).ExitCode);

@@ -10,7 +10,7 @@ namespace KvStore.Cli.Tests.Diagnostics;
 
 public sealed class AllNodesTests
 {
-    /// <summary>A node answers it as a node of an earlier release answers the calls of the current one.</summary>
+    /// <summary>An unknown method. A node responds to it as an earlier release responds to a newer call.</summary>
     private static readonly Method<ClockRequest, ClockResponse> Unknown = new(MethodType.Unary, "kvstore.v1.Future",
         "Clock", Marshallers.Create(request => request.ToByteArray(), ClockRequest.Parser.ParseFrom),
         Marshallers.Create(response => response.ToByteArray(), ClockResponse.Parser.ParseFrom));

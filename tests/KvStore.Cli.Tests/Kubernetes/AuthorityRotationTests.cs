@@ -80,7 +80,7 @@ public sealed class AuthorityRotationTests : IDisposable
         _kubernetes.Objects[$"{Release.Secrets}/{name}"] = secret;
     }
 
-    /// <summary>Lets the pods load their secrets at any time, and plays cert-manager.</summary>
+    /// <summary>Lets the pods load their secrets at any time, and simulates cert-manager.</summary>
     private async Task ObserveAsync(string request)
     {
         if (_loaded.Count > 0) Load();

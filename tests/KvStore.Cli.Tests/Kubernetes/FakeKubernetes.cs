@@ -30,7 +30,7 @@ internal sealed class FakeKubernetes : HttpMessageHandler
     /// <summary>Returns the status with which a request, given as "METHOD PATH", fails.</summary>
     public Func<string, HttpStatusCode?> Failure { get; set; } = _ => null;
 
-    /// <summary>Plays a controller that acts before a request, given as "METHOD PATH", is served.</summary>
+    /// <summary>Simulates a controller that acts before a request, given as "METHOD PATH", is served.</summary>
     public Func<string, Task> BeforeRequest { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>The output of the jobs.</summary>

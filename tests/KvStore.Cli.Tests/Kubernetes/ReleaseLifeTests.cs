@@ -82,7 +82,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         await _kubernetes.PrepareAsync(4);
         await UntilNodesAsync("1 Active, 2 Active, 3 Active, 4 Active");
 
-        // The next one is interrupted after the node has left, and is followed by a scale-up.
+        // The next scale-down is interrupted after the node has left, and is followed by a scale-up.
         _kubernetes.Failure = request =>
             request.StartsWith("DELETE", StringComparison.Ordinal) ? HttpStatusCode.Unauthorized : null;
         await Assert.ThrowsAsync<CommandException>(() => _kubernetes.PrepareAsync(3));

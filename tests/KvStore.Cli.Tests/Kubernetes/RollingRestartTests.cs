@@ -5,7 +5,9 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
-/// <summary>Which pods are evicted when. Each test starts with three ready pods of an old revision.</summary>
+/// <summary>
+/// Covers the order and timing of pod evictions. Each test starts with three ready pods of an old revision.
+/// </summary>
 public sealed class RollingRestartTests : IDisposable
 {
     private readonly FakeKubernetes _kubernetes = new();

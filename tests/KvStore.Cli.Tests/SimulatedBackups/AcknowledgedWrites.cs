@@ -6,7 +6,10 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Writes and deletes a few keys of each range without end, and knows what each may have been when.</summary>
+/// <summary>
+/// Continuously writes and deletes a few keys in each range, and records the values that each key may have had at any
+/// time.
+/// </summary>
 internal sealed class AcknowledgedWrites
 {
     private readonly VirtualCluster _world;
@@ -14,7 +17,7 @@ internal sealed class AcknowledgedWrites
     private readonly Dictionary<string, List<Write>> _writes = [];
     private readonly List<Task> _writers = [];
 
-    /// <summary>A null value deletes.</summary>
+    /// <summary>A null value represents a deletion.</summary>
     private sealed record Write(string? Value, DateTimeOffset Begun, DateTimeOffset? Acknowledged);
 
     public AcknowledgedWrites(VirtualCluster world)
@@ -25,10 +28,13 @@ internal sealed class AcknowledgedWrites
                 _writers.Add(WriteAsync($"{letter}/{pause}", TimeSpan.FromMilliseconds(pause)));
     }
 
-    /// <summary>The greatest that a write was answered with.</summary>
+    /// <summary>The highest revision of any acknowledged write.</summary>
     public ulong Revision { get; private set; }
 
-    /// <summary>Each key is as its last write before the moment left it, or as one that was under way then.</summary>
+    /// <summary>
+    /// Asserts that each key has the value of the last write acknowledged before the recovery point, or of a write that
+    /// was in flight at that point.
+    /// </summary>
     public void Check(long second, List<KvEntry> restored)
     {
         Assert.All(_writers, writer => Assert.Null(writer.Exception));

@@ -1,15 +1,18 @@
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Bugs that other systems had, planted between kvctl and its world to see that the checks work.</summary>
+/// <summary>
+/// Bugs known from other systems, injected between kvctl and its storage or cluster to verify that the checks detect
+/// them.
+/// </summary>
 public enum BackupBug
 {
     None,
     /// <summary>Files reach the storage after the manifest that names them.</summary>
     ManifestBeforeFiles,
-    /// <summary>A new leader tells only of the newest write.</summary>
+    /// <summary>A new leader reports only the newest write.</summary>
     GapAfterLeaderChange,
-    /// <summary>The cluster is told that more is saved than is.</summary>
+    /// <summary>The retention hold advances beyond the data that has been saved.</summary>
     HoldAheadOfFiles,
-    /// <summary>The restored cluster counts from 1.</summary>
+    /// <summary>The revisions of the restored cluster restart at 1.</summary>
     RevisionsGoBack,
 }

@@ -5,7 +5,7 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// kvctl's own code on virtual clusters: whatever fails, what is restored is what was acknowledged.
+/// Runs kvctl's backup code on virtual clusters. After any fault, the restored data must match the acknowledged writes.
 /// </summary>
 public sealed class BackupFaultTests
 {
@@ -34,7 +34,7 @@ public sealed class BackupFaultTests
         var at = scene.Covered.Single().Until;
         var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
-        // The steps raise the counters, put the marker and load the keys. The last one ends the restore.
+        // The steps raise the counters, write the marker and load the keys. The last step completes the restore.
         var last = scene.Life.Steps - before;
         Assert.InRange(last, 5, whole.Count + 3);
         for (var step = 1; step < last; step++)
@@ -84,7 +84,9 @@ public sealed class BackupFaultTests
         scene.Check(covered.Until);
     }
 
-    /// <summary>Through the start of a log, segments, three full backups, and the pruning of the first.</summary>
+    /// <summary>
+    /// The steps cover the start of a log, its segments, three full backups, and the pruning of the first backup.
+    /// </summary>
     private static void FailAtEachStep(Exception failure, BackupBug bug, int stride)
     {
         using var scene = new BackupScene(1, bug: bug);

@@ -13,8 +13,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// A virtual cluster that is written to and keeps next to no history by itself, and a kvctl that saves it. It is that
-/// kvctl's clock, too.
+/// A virtual cluster under write load that retains almost no history by default, and a kvctl that backs it up. This
+/// class also serves as kvctl's clock.
 /// </summary>
 internal sealed class BackupScene : TimeProvider, IDisposable
 {
@@ -47,7 +47,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public int Moves { get; private set; }
     public long Second => World.WallClock.ToUnixTimeSeconds();
 
-    /// <summary>As `backup show` tells it.</summary>
+    /// <summary>The recovery windows, as `backup show` reports them.</summary>
     public List<RecoveryWindow> Covered => RecoveryWindow.Merge(
         Done(LogCatalog.ReadAsync(Storage, Done(BackupCatalog.ReadAsync(Storage, default)).Finished, default)).Windows);
 
@@ -71,7 +71,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
 
     public void Pass(double seconds) => World.RunFor(TimeSpan.FromSeconds(seconds));
 
-    /// <summary>Lets `backup run` take steps, a second apart, unless it fails as <see cref="Life"/> says.</summary>
+    /// <summary>Runs steps of `backup run` one second apart, unless <see cref="Life"/> injects a failure.</summary>
     public void Save(int steps)
     {
         _run ??= new ContinuousBackup(Cluster, Storage, UserKey, Options, this, Notices);
@@ -83,7 +83,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
         }
     }
 
-    /// <summary>The next <see cref="Save"/> is that of a new process.</summary>
+    /// <summary>Simulates an exit of kvctl, so that the next <see cref="Save"/> runs as a new process.</summary>
     public void EndKvctl()
     {
         if (_run is not null) Done(_run.DisposeAsync().AsTask());
@@ -91,7 +91,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
         Life.Revive();
     }
 
-    /// <summary>Kills nodes, cuts the power of all and moves replicas, up to a second.</summary>
+    /// <summary>Crashes single nodes or the whole cluster, and moves replicas, until the given second.</summary>
     public void Disturb(long until) => World.Clock.After(TimeSpan.FromMilliseconds(Random.Between(1500, 3000)), () =>
     {
         if (Second >= until) return;
@@ -131,7 +131,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public Task<KvRestoreResult> RestoreAsync(SimulatedCluster target, long? at) =>
         new Restorer(target, RestoreTarget.WholeCluster, this, Notices).RunAsync(Source(at), null, default);
 
-    /// <summary>Restores a moment into a new cluster, and compares.</summary>
+    /// <summary>Restores a recovery point into a new cluster and verifies the restored data.</summary>
     public List<KvEntry> Check(long at)
     {
         using var world = NewCluster();

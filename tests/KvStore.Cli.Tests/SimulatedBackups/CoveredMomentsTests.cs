@@ -8,7 +8,7 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Which moments a continuous backup covers, and that it says so when it does not.</summary>
+/// <summary>Checks which recovery points a continuous backup covers, and that it reports gaps.</summary>
 public sealed class CoveredMomentsTests
 {
     [Fact]

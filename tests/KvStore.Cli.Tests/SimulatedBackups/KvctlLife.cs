@@ -1,8 +1,8 @@
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// Lets kvctl fail right after its n-th step, before it hears how that went. A step is whatever changes the storage or
-/// a cluster: between two of them, one end is as good as another.
+/// Makes kvctl fail right after its n-th step, before it learns the step's outcome. A step is any change to the storage
+/// or a cluster, so all failures between the same two steps are equivalent.
 /// </summary>
 internal sealed class KvctlLife
 {
@@ -11,7 +11,9 @@ internal sealed class KvctlLife
 
     public BackupBug Bug { get; init; }
 
-    /// <summary>It does nothing more until <see cref="Revive"/>.</summary>
+    /// <summary>
+    /// Whether the failure has occurred. All further steps fail until <see cref="Revive"/> is called.
+    /// </summary>
     public bool HasFailed { get; private set; }
 
     /// <summary>The number of completed steps.</summary>

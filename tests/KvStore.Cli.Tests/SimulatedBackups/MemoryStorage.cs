@@ -2,7 +2,7 @@ using KvStore.Backup.Storage;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Backups in memory. Each call is complete when it returns.</summary>
+/// <summary>In-memory backup storage whose calls complete synchronously.</summary>
 internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackupStorage
 {
     private readonly Dictionary<string, byte[]> _late = [];
@@ -10,7 +10,7 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
 
     public SortedDictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Files that are there, and that a listing does not have yet.</summary>
+    /// <summary>Selects files that exist but do not yet appear in listings.</summary>
     public Func<string, bool> IsUnlisted { get; set; } = static _ => false;
 
     /// <summary>Runs before each read, and may delay it.</summary>

@@ -20,8 +20,8 @@ using KvNode = KvStore.Node.KvNode;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// What the SDK is to kvctl, on a virtual cluster. Each call lets that cluster run until some node has answered, so all
-/// of kvctl runs on the one thread.
+/// Replaces the SDK for kvctl with a virtual cluster. Each call runs the cluster until a node responds, so all of kvctl
+/// runs on one thread.
 /// </summary>
 internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : IBackupCluster, IKvHistory
 {
@@ -33,19 +33,19 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public IKvHistory History => this;
 
-    /// <summary>Stands for users and roles, which kvctl takes as they come.</summary>
+    /// <summary>Represents the users and roles, which kvctl treats as opaque bytes.</summary>
     public byte[] Users { get; set; } = [];
 
-    /// <summary>The version that kvctl is told.</summary>
+    /// <summary>The cluster version that is reported to kvctl.</summary>
     public int ClusterVersion { get; set; } = (int)world.Map.ClusterVersion;
 
     /// <summary>The version that other nodes report, if they are ahead.</summary>
     public int NewerClusterVersion { get; set; }
 
-    /// <summary>A keyspace that is missing from the map that kvctl is told, but that other nodes report.</summary>
+    /// <summary>A keyspace that is missing from the map that kvctl receives, but that other nodes report.</summary>
     public string? NewerKeyspace { get; set; }
 
-    /// <summary>A range whose holds get no answer.</summary>
+    /// <summary>A range whose retention hold requests get no response.</summary>
     public ulong Unreachable { get; set; }
 
     /// <summary>Runs after a full backup has taken its snapshot and before it lists the leases.</summary>
@@ -288,7 +288,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     private Task<T> Step<T>(Func<KvNode, Task<T>> call) => Task.FromResult(life.Step(() => Ask(call)));
 
-    /// <summary>One node after the other, deposed leaders and those without a replica too.</summary>
+    /// <summary>Tries random nodes until one responds, including deposed leaders and nodes without a replica.</summary>
     private T Ask<T>(Func<KvNode, Task<T>> call)
     {
         for (var end = world.Clock.Now + TimeSpan.FromSeconds(5); world.Clock.Now < end;)

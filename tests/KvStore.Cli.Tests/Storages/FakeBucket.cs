@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace KvStore.Cli.Tests.Storages;
 
 /// <summary>
-/// An S3 store on loopback with the faults that a real one does not show on demand. It lists one name a page, and
-/// refuses checksums behind a body.
+/// A fake S3 store on loopback that injects faults on demand. It lists one name per page, and rejects trailing
+/// checksums.
 /// </summary>
 internal sealed class FakeBucket : IAsyncDisposable
 {

@@ -4,7 +4,7 @@ using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
 
-/// <summary>What every storage promises, and how a bucket keeps that when things fail.</summary>
+/// <summary>Covers the contract of every storage, and how a bucket upholds it during failures.</summary>
 public sealed class StorageTests : IAsyncLifetime
 {
     private static readonly byte[] One = [1], Two = [2, 2];
@@ -97,7 +97,7 @@ public sealed class StorageTests : IAsyncLifetime
         Assert.Equal(["lock"], (await other.ListAsync("a", default))!.Files.Select(file => file.Name));
     }
 
-    /// <summary>Settings are only read: no client is made of them.</summary>
+    /// <summary>The test only reads the settings and creates no client.</summary>
     [Theory]
     [InlineData("s3://", "", "Expected s3://BUCKET/FOLDER")]
     [InlineData("s3://bucket/a//b", "", "Expected s3://BUCKET/FOLDER")]

@@ -141,7 +141,7 @@ public sealed class BackgroundAdmissionTests
     private double Run(double seconds, TimeSpan latency, bool hasBackgroundWork = true) =>
         Run(seconds, _ => latency, hasBackgroundWork);
 
-    /// <summary>The same with a latency that depends on the task's current mebibytes per second.</summary>
+    /// <summary>Like the other overload, but the latency depends on the task's current mebibytes per second.</summary>
     private double Run(double seconds, Func<double, TimeSpan> latency, bool hasBackgroundWork = true)
     {
         var (bytes, recent) = (0L, 0.0);

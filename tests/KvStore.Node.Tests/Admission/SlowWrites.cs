@@ -4,7 +4,9 @@ namespace KvStore.Node.Tests.Admission;
 
 internal static class SlowWrites
 {
-    /// <summary>Simulated nodes measure no writes, so this reports fast ones and then slow ones.</summary>
+    /// <summary>
+    /// Simulated nodes do not measure write latency, so this method reports fast writes and then slow writes.
+    /// </summary>
     public static void Report(VirtualCluster cluster)
     {
         foreach (var node in cluster.Nodes)

@@ -7,7 +7,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Writes that arrive together stay together, whatever their ranges and groups are.</summary>
+/// <summary>Writes that arrive together stay in one batch, regardless of their ranges and groups.</summary>
 public sealed class BatchingTests : IDisposable
 {
     private static readonly string[] Keys = ["b", "j", "p", "v", "vv"];

@@ -102,7 +102,7 @@ public class BootstrapSettingsCheckTests
     public void A_directory_of_another_node_or_cluster_is_refused()
     {
         using var cluster = new VirtualCluster(6);
-        // As long as the nodes cannot change.
+        // This keeps the cluster at version 1, in which the set of nodes cannot change.
         cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
         foreach (var each in cluster.Nodes) each.Start();
         cluster.WaitUntilReady();
@@ -183,7 +183,10 @@ public class BootstrapSettingsCheckTests
             cluster.Nodes[0].Node.Peers.Refuse(second.Id, second.ClusterId.Span, new byte[16]));
     }
 
-    /// <summary>As the server's configuration allows: shorter than what a commit index waits for an entry.</summary>
+    /// <summary>
+    /// The server's configuration allows this interval, which is shorter than the time for which a new commit index
+    /// waits to be sent with an entry.
+    /// </summary>
     [Fact]
     public void The_shortest_heartbeat_interval_that_can_be_set_works()
     {

@@ -5,8 +5,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Tests.Cluster;
 
 /// <summary>
-/// Crashes, partitions, lost frames and transfers by seed, while clients write: what was acknowledged is there, and
-/// every increment was applied once.
+/// Injects seeded crashes, partitions, frame loss and leadership transfers while clients write. Every acknowledged
+/// write must survive, and every increment must be applied exactly once.
 /// </summary>
 public class ChaosTests
 {
@@ -92,8 +92,8 @@ public class ChaosTests
     }
 
     /// <summary>
-    /// Increments one key under a session, each increment until it is acknowledged; each acknowledgement tells the
-    /// value that it must.
+    /// Increments one key in a session, retries each increment until it is acknowledged, and checks that each
+    /// acknowledgement returns the expected value.
     /// </summary>
     private sealed class Client(VirtualCluster cluster, string key)
     {

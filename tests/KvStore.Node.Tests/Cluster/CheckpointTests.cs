@@ -239,8 +239,8 @@ public class CheckpointTests
     {
         using var cluster = new VirtualCluster(9)
         {
-            // Neither the log nor the history reaches back to the beginning of the stream. The write-ahead log has room
-            // for what the end of the stream leaves to the log.
+            // Neither the log nor the history reaches back to the start of the snapshot stream. The write-ahead log has
+            // room for the entries that the follower needs after the stream.
             Configure = static options => options with
             {
                 CheckpointLogBytes = 8 << 10, FollowerLagBytesMax = 32 << 10, HistoryRevisionsKept = 20,
@@ -337,8 +337,8 @@ public class CheckpointTests
     }
 
     /// <summary>
-    /// Says of each entry, before the turn that applied it has ended, that two checkpoints cover it: the log is kept
-    /// since the one before.
+    /// Reports two checkpoints for each entry before the worker iteration that applied it ends. Two are needed because
+    /// the log is retained from the previous checkpoint on.
     /// </summary>
     private sealed class CheckpointsAtOnce : IReplicaObserver
     {

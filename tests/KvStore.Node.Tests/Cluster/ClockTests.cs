@@ -3,10 +3,10 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>A leader whose clock cannot be relied on answers no read by its lease once that can be seen.</summary>
+/// <summary>A leader stops serving lease reads as soon as it can detect that its clock is unreliable.</summary>
 public sealed class ClockTests : IDisposable
 {
-    /// <summary>Heartbeats go between the nodes several times.</summary>
+    /// <summary>Long enough for several rounds of heartbeats.</summary>
     private static readonly TimeSpan Some = TimeSpan.FromSeconds(1);
 
     private readonly VirtualCluster _cluster = VirtualCluster.Started(1);
@@ -60,7 +60,8 @@ public sealed class ClockTests : IDisposable
     {
         _leader.Suspend(TimeSpan.FromMilliseconds(milliseconds));
         _cluster.RunFor(TimeSpan.FromMilliseconds(milliseconds) + Some);
-        // Whoever led meanwhile hands it back: a second time nothing is stale.
+        // If another node has become leader, it transfers the leadership back, so that the test can check again for
+        // stale reads.
         _cluster.RunUntil(() => _cluster.Nodes.Any(node => node.Node.Leads(_range.Group)), TimeSpan.FromSeconds(10));
         if (!_leader.Node.Leads(_range.Group))
             Assert.True(_cluster.WaitForLeaderOf(_range.Group).Node.TransferLeadership(_range.Group, _leader.Id));
@@ -80,7 +81,7 @@ public sealed class ClockTests : IDisposable
         Assert.Equal("red", cluster.Get("apple", at: leader));
     }
 
-    /// <summary>Then it is answered at once, without a message.</summary>
+    /// <summary>A lease read completes synchronously, without any message to other nodes.</summary>
     private bool AnswersByLease(VirtualNode node) => node.Node.Reads.GetAsync(
         new GetQuery(new RangeRoute(_range.Id, _range.Epoch), Encoding.UTF8.GetBytes("apple"),
             ReadConsistency.Linearizable, default, null), CancellationToken.None).IsCompletedSuccessfully;

@@ -3,10 +3,10 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>What nodes of earlier releases leave out of their frames.</summary>
+/// <summary>Network filters that remove the fields that earlier releases do not send.</summary>
 internal static class EarlierReleases
 {
-    /// <summary>All nodes are of the first release, and the cluster has version 1.</summary>
+    /// <summary>Simulates a cluster at version 1 whose nodes all run the first release.</summary>
     public static bool SayNothingOfVersions(NodeId from, NodeId to, PeerFrame frame)
     {
         frame.ClusterVersion = 0;
@@ -14,7 +14,7 @@ internal static class EarlierReleases
         return true;
     }
 
-    /// <summary>All nodes are of release 0.4.0, which needs a snapshot's state in one chunk.</summary>
+    /// <summary>Simulates nodes of release 0.4.0, which needs a snapshot's state in one chunk.</summary>
     public static bool TakeNoStatePieces(NodeId from, NodeId to, PeerFrame frame)
     {
         foreach (var message in frame.Messages) message.TakesStatePieces = false;

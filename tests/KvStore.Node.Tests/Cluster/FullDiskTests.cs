@@ -14,7 +14,7 @@ public class FullDiskTests
         var range = cluster.RangeOf("apple");
         var leader = cluster.WaitForLeaderOf(range.Group);
         var follower = cluster.Nodes.First(node => node != leader);
-        // Others have filled it, which the next write shows.
+        // Other programs have filled the disk. The node detects this on its next write.
         follower.Disk.CapacityBytes = follower.Disk.UsedBytes + ReserveBytes - 1;
         cluster.Put("apple", "red");
         cluster.RunFor(TimeSpan.FromSeconds(2));
@@ -50,7 +50,7 @@ public class FullDiskTests
         cluster.PutUntilAcknowledged("apple", "green");
     }
 
-    /// <summary>It has missed more than the disk has room for.</summary>
+    /// <summary>The entries that the node has missed exceed its free disk space.</summary>
     [Fact]
     public void A_node_that_comes_back_with_a_full_disk_takes_no_entries_until_there_is_room()
     {
@@ -118,7 +118,8 @@ public class FullDiskTests
     }
 
     /// <summary>
-    /// The first entry of a leader's term has to get through: before it is committed nobody knows the cluster map.
+    /// The first entry of a leader's term must be accepted, because no node knows the cluster map until that entry is
+    /// committed.
     /// </summary>
     [Fact]
     public void Nodes_with_nearly_full_disks_serve_reads_after_a_restart_of_all()
@@ -138,7 +139,7 @@ public class FullDiskTests
         Assert.Equal(NodeErrorCode.ResourceExhausted, refused.Code);
     }
 
-    /// <summary>It cannot catch up, but what it holds is committed, and it serves that.</summary>
+    /// <summary>The node cannot catch up, but the entries that it has are committed, so it serves them.</summary>
     [Fact]
     public void A_node_that_comes_back_behind_with_a_full_disk_knows_the_cluster_map_and_says_what_it_waits_for()
     {
@@ -157,8 +158,8 @@ public class FullDiskTests
     }
 
     /// <summary>
-    /// Old versions fill the disks of all nodes: while writes are refused there is no checkpoint after so much log,
-    /// which would free them.
+    /// Old versions fill the disks of all nodes. While writes are refused, the log does not grow enough to trigger the
+    /// checkpoint that would free them.
     /// </summary>
     [Fact]
     public void Old_versions_that_fill_the_disks_are_freed_within_a_minute_and_writes_go_on()

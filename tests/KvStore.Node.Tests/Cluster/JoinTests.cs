@@ -10,7 +10,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Nodes that join a cluster that serves.</summary>
+/// <summary>Nodes that join a running cluster.</summary>
 public class JoinTests
 {
     private static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(30);
@@ -26,13 +26,13 @@ public class JoinTests
         WaitUntilIn(cluster, node);
         Assert.Equal("1", cluster.Get("k"));
 
-        // From here on it needs nothing but its directory.
+        // From now on, the node needs only its data directory to start.
         node.Crash();
         node.Start();
         WaitUntilIn(cluster, node);
     }
 
-    /// <summary>At each step of the way the machine loses its power and starts again.</summary>
+    /// <summary>The machine loses power and restarts at each step of the join.</summary>
     [Fact]
     public void A_node_that_crashes_while_it_joins_goes_on_with_the_same_id()
     {
@@ -108,7 +108,9 @@ public class JoinTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
-    /// <summary>It may be the only one that could bring the map which says so.</summary>
+    /// <summary>
+    /// The replacement may be the only node that can deliver the cluster map that records the replacement.
+    /// </summary>
     [Fact]
     public void A_node_that_was_away_takes_who_has_got_a_place_meanwhile_and_never_the_earlier_directory()
     {

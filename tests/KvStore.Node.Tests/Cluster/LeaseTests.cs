@@ -7,14 +7,14 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Tests.Cluster;
 
 /// <summary>
-/// Leases on a virtual cluster: deadlines over changes of leaders, restarts and stalls, and keys in several groups.
+/// Leases on a virtual cluster: deadlines across leader changes, restarts and stalls, and keys in several groups.
 /// </summary>
 public class LeaseTests
 {
     private static readonly GroupId Owner = new(1);
     private static readonly GroupId Other = new(2);
     private static readonly TimeSpan ElectionTimeoutMax = TimeSpan.FromMilliseconds(1000);
-    /// <summary>What a tick, a gathering of proposals and a commit may take.</summary>
+    /// <summary>The time allowed for a tick, the batching of proposals and a commit.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(150);
 
     [Fact]
@@ -29,7 +29,8 @@ public class LeaseTests
     }
 
     /// <summary>
-    /// A quarter of the leaders go just when the deadline comes; the others before it, some of them twice.
+    /// A quarter of the leader changes happen exactly at the deadline. The others happen earlier, sometimes twice per
+    /// lease.
     /// </summary>
     [Fact]
     public void Over_100_changes_of_leaders_no_lease_ends_early_and_none_more_than_an_election_timeout_late()
@@ -76,7 +77,8 @@ public class LeaseTests
             Assert.True(Call(cluster, next, Owner, KeepAlive(lease)).Flag);
             cluster.RunFor(TimeSpan.FromSeconds(1));
         }
-        // It has woken, and thought for a moment that it still led and that the deadline was long past.
+        // The old leader has resumed, and briefly believed that it was still the leader and that the deadline had long
+        // passed.
         Assert.False(old.IsFrozen);
         Assert.Equal("v", cluster.Get(KeyOf(cluster, Owner)));
         Assert.True(Call(cluster, next, Owner, KeepAlive(lease)).Flag);
@@ -98,7 +100,7 @@ public class LeaseTests
             cluster.WaitUntilReady();
         }
         RunUntilGone(cluster, Owner);
-        // A node counts nothing for the time in which it was down, but the others tell it.
+        // A node does not count its own downtime, but it learns the elapsed time from the other nodes.
         Assert.InRange(cluster.Clock.Now - granted, TimeSpan.FromSeconds(60) - Slack,
             TimeSpan.FromSeconds(60) + ElectionTimeoutMax);
     }
@@ -167,7 +169,7 @@ public class LeaseTests
         cluster.WaitUntilReady();
         foreach (var group in new[] { Owner, Other }) cluster.WaitUntilConverged(group);
         Assert.All(new[] { Owner, Other }, group => Assert.True(cluster.StatusOf(behind, group).First.Value > 10));
-        // What came with the snapshot decides now.
+        // Once this node is the leader, expiry depends on the state that it received in the snapshot.
         cluster.RunUntil(
             () => cluster.WaitForLeaderOf(Owner).Node.TransferLeadership(Owner, behind.Id) || behind.Node.Leads(Owner),
             TimeSpan.FromSeconds(5));
@@ -264,7 +266,7 @@ public class LeaseTests
         if (cluster.LeaderOf(Owner) is not { } leader) return;
         switch (kind % 4)
         {
-            case 0 or 1: // The one that comes at the deadline, too.
+            case 0 or 1: // This includes the leader change at the deadline.
                 leader.Crash();
                 break;
             case 2:
@@ -318,7 +320,9 @@ public class LeaseTests
         return cluster.Run(cluster.Propose(cluster.WaitForLeaderOf(range.Group), range, command))[0].Status;
     }
 
-    /// <summary>At the leader; null without one that has applied all that it has.</summary>
+    /// <summary>
+    /// Whether the key exists on the leader, or null if there is no leader that has applied its whole log.
+    /// </summary>
     private static bool? IsThere(VirtualCluster cluster, GroupId group) =>
         cluster.LeaderOf(group) is { } leader && cluster.StatusOf(leader, group) is var status
             && status.Applied == status.Last
@@ -331,7 +335,9 @@ public class LeaseTests
         cluster.LeaderOf(cluster.RangeOf(key).Group) is { } leader
             ? cluster.Get(key, ReadConsistency.Stale, leader) : "no leader";
 
-    /// <summary>What the group's leader knows; something while there is none.</summary>
+    /// <summary>
+    /// Returns the lease as the group's leader knows it, or a non-null placeholder while there is no leader.
+    /// </summary>
     private static object? Known(VirtualCluster cluster, GroupId group, LeaseId lease)
     {
         try

@@ -5,11 +5,11 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>The write-ahead log takes no more than its target.</summary>
+/// <summary>The write-ahead log stays within its target size.</summary>
 public sealed class LogLimitTests : IDisposable
 {
     private const long TargetBytes = 1 << 20;
-    /// <summary>Four times the target.</summary>
+    /// <summary>These puts write four times the target size.</summary>
     private const int Puts = 400;
     private const string CheckpointWorker = "background";
     private static readonly string Value = new('x', 10_000);
@@ -100,7 +100,9 @@ public sealed class LogLimitTests : IDisposable
         _cluster.RunUntil(() => LargestLog <= TargetBytes, TimeSpan.FromSeconds(10));
     }
 
-    /// <summary>Its core then starts at the checkpoint, and knows nothing of the entries before.</summary>
+    /// <summary>
+    /// After the restart, the group's Raft core starts at the checkpoint and has no record of earlier entries.
+    /// </summary>
     [Fact]
     public void An_idle_group_gives_up_its_log_after_a_change_of_members_and_a_restart()
     {
@@ -112,7 +114,7 @@ public sealed class LogLimitTests : IDisposable
             _cluster.SoonEnough, CallRetry.UntilAnswered, static (_, _, error) => Assert.Null(error));
         _cluster.RunFor(TimeSpan.FromSeconds(20));
         Assert.NotEqual(old, _cluster.StatusOf(third, Idle).Replica);
-        // So large that a checkpoint follows.
+        // The value is large enough to trigger a checkpoint.
         _cluster.Put(IdleKey, new string('x', (int)TargetBytes / 4));
         _cluster.RunFor(TimeSpan.FromSeconds(1));
         var follower = _cluster.Nodes.First(node => node != third && !node.Node.Leads(Idle));

@@ -30,7 +30,7 @@ public sealed class LostGroupRecoveryTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    /// <summary>The group has had a range and a membership change, which its new replica must not take up.</summary>
+    /// <summary>The group has had a range and a membership change, which its new replica must not inherit.</summary>
     [Theory, InlineData(0), InlineData(3), InlineData(10), InlineData(30)]
     public void A_group_without_ranges_starts_again_empty(int millisecondsUntilCrash)
     {

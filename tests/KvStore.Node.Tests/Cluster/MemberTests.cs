@@ -9,7 +9,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Replicas that move between the nodes of a cluster that serves.</summary>
+/// <summary>Replicas that move between the nodes of a running cluster.</summary>
 public class MemberTests
 {
     private static readonly GroupId Group = new(1);
@@ -139,7 +139,7 @@ public class MemberTests
     }
 
     /// <summary>
-    /// Its group may move to another node at once, and the dead one may be chosen again when it is back.
+    /// The group can immediately move to another node, and the dead node can be chosen again after it returns.
     /// </summary>
     [Theory]
     [InlineData(0), InlineData(60), InlineData(100)]
@@ -166,7 +166,7 @@ public class MemberTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
-    /// <summary>The map never heard that it came, and a restart forgets the wish.</summary>
+    /// <summary>The cluster map never recorded the new member, and a restart discards the pending move.</summary>
     [Fact]
     public void A_member_whose_node_nobody_knows_any_more_goes()
     {
@@ -194,7 +194,7 @@ public class MemberTests
             && !group.Replicas.Contains(before[2]), MoveTime, () => Describe(cluster));
     }
 
-    /// <summary>A start takes a state without a term for a replica whose votes are lost.</summary>
+    /// <summary>On startup, a node treats a state without a term as a replica that has lost its votes.</summary>
     [Fact]
     public void A_new_replica_installs_no_snapshot_before_it_has_stored_a_term()
     {
@@ -238,7 +238,7 @@ public class MemberTests
         Assert.False(target.Disk.DirectoryExists($"/data/{target.Id}/groups/{Group}"));
     }
 
-    /// <summary>Its snapshot is older than the entry that added it, and no entry reaches it.</summary>
+    /// <summary>The replica's snapshot predates the entry that added the replica, and it receives no entries.</summary>
     [Fact]
     public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
     {
@@ -274,7 +274,7 @@ public class MemberTests
             () => !leaving.Node.Status().Replicas.Any(), MoveTime, () =>
             string.Join("; ", leaving.Node.Status().Replicas));
         leaving.Crash();
-        // Their configuration still names it as a founder.
+        // The configuration of the remaining nodes still lists the removed node as an initial member.
         foreach (var node in cluster.Up.ToList())
         {
             node.Crash();
@@ -285,7 +285,9 @@ public class MemberTests
         Assert.Equal(4, cluster.Map.Find(GroupId.Meta)!.Replicas.Count);
     }
 
-    /// <summary>A node dies while another one gets empty: what lives stays until the dead one was replaced.</summary>
+    /// <summary>
+    /// One node dies while another is being drained. The live replicas stay until the dead replica has been replaced.
+    /// </summary>
     [Fact]
     public void Nobody_who_lives_leaves_while_another_one_is_silent()
     {
@@ -301,7 +303,7 @@ public class MemberTests
         cluster.RunUntil(
             () => cluster.Map.Find(Group)!.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) == 4, MoveTime,
             () => Describe(cluster));
-        // Nor does a new leader take it for dead before it could hear of it.
+        // A new leader also must not consider a replica dead before that replica has had time to respond.
         cluster.WaitForLeaderOf(Group).Node.TransferLeadership(Group, to);
         cluster.Network.Filter = (from, _, frame) => from != others[0].Node
             || frame.Messages.All(message => (MessageKind)message.Kind != MessageKind.HeartbeatResponse);
@@ -316,9 +318,7 @@ public class MemberTests
             3, cluster.Map.Find(Group)!.Replicas.Count(replica => cluster.Up.Any(node => node.Id == replica.Node)));
     }
 
-    /// <summary>
-    /// Crashes at any moment of any step, on any node: every move comes to its end, and nothing is lost.
-    /// </summary>
+    /// <summary>Any node may crash at any point of any step. Every move must still finish without data loss.</summary>
     [Theory]
     [InlineData(100)]
     [InlineData(200)]

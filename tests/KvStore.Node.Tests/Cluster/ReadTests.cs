@@ -30,8 +30,8 @@ public class ReadTests
     }
 
     /// <summary>
-    /// The last write of a burst, too, for whose commit index there is no entry to travel with: a tick brings it, every
-    /// 20 ms, and not only the heartbeat after 100.
+    /// This includes the last write of a burst, whose commit index has no later entry to carry it. The next tick (every
+    /// 20 ms) sends the index, without waiting for the heartbeat (every 100 ms).
     /// </summary>
     [Fact]
     public void Followers_hold_a_write_some_milliseconds_after_it_was_acknowledged()
@@ -136,7 +136,7 @@ public class ReadTests
         var range = cluster.RangeOf("apple");
         var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(range.Group));
         var bound = TimeSpan.FromSeconds(1);
-        // What was fresh at the start is too old by now: the read makes a round, and those after it need none.
+        // The initial confirmation is now too old. This read needs a round trip, and the following reads do not.
         cluster.RunFor(bound + bound);
         Assert.Equal("red", cluster.Get("apple", ReadConsistency.Bounded, follower, bound));
         var query =

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>A replica gives way to another one on its node, while something else goes wrong.</summary>
+/// <summary>A replica is replaced by a new replica on the same node while another fault occurs.</summary>
 public class ReseedTests
 {
     private static readonly GroupId Group = new(1);
@@ -43,7 +43,7 @@ public class ReseedTests
         WaitUntilWhole(cluster, without: old);
     }
 
-    /// <summary>Without its map the node cannot look up which replica a damaged directory held.</summary>
+    /// <summary>Without its cluster map, the node cannot look up which replica a corrupt directory held.</summary>
     [Theory, InlineData(false), InlineData(true)]
     public void A_damaged_replica_that_was_moved_away_meanwhile_goes(bool losesMap)
     {

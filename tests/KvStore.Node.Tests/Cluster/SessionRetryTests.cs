@@ -8,7 +8,7 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Tests.Cluster;
 
 /// <summary>
-/// A write whose answer was lost is sent again, to whoever leads then, and gets the answer of its first application.
+/// A write whose response was lost is retried at the current leader, and returns the result of its first application.
 /// </summary>
 public class SessionRetryTests
 {
@@ -68,7 +68,7 @@ public class SessionRetryTests
             }
             catch (NodeException) when (cluster.Clock.Now < until)
             {
-                // The leader is changing; that is what the test is about.
+                // A leader change is in progress, which this test expects.
                 cluster.RunFor(TimeSpan.FromMilliseconds(50));
             }
         }

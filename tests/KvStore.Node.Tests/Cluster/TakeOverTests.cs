@@ -5,7 +5,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>A quorum is lost for good, and what is left goes on.</summary>
+/// <summary>After a permanent loss of quorum, the surviving replicas resume service.</summary>
 public class TakeOverTests
 {
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
@@ -70,7 +70,7 @@ public class TakeOverTests
         Assert.StartsWith("the data directory of node 2 is obsolete",
             survivor.Node.Peers.Refuse(old.Node, old.ClusterId.Span, old.Incarnation.Span), StringComparison.Ordinal);
 
-        // Both are empty at once, and greet each other.
+        // Both nodes start with empty directories at the same time, and connect to each other.
         foreach (var node in cluster.Nodes.Skip(1))
         {
             node.Disk.DeleteDirectory($"/data/{node.Id}");

@@ -7,13 +7,13 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Tests.Cluster;
 
 /// <summary>
-/// Who asks a node that cannot serve hears so after two elections' time, however far away the deadline is, and that
-/// nothing was done.
+/// A node that cannot serve a request fails it after the time of two elections, regardless of the deadline, and reports
+/// that the request had no effect.
 /// </summary>
 public sealed class TimeLimitTests : IDisposable
 {
     /// <summary>
-    /// Two elections of at most a second, and what they begin with: the wait for the answer to a round.
+    /// Covers two elections of at most one second each, and the preceding wait for responses to a heartbeat round.
     /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(3.5);
 

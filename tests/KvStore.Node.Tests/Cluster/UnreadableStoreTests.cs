@@ -39,7 +39,7 @@ public class UnreadableStoreTests
         victim.Stopped();
     }
 
-    /// <summary>Also when the power goes at any step of the repair.</summary>
+    /// <summary>The repair also succeeds if the power fails at any of its steps.</summary>
     [Theory, InlineData(0), InlineData(1)]
     public void A_replica_that_cannot_be_opened_is_fetched_anew_even_that_of_the_meta_group(ulong number)
     {
@@ -82,7 +82,9 @@ public class UnreadableStoreTests
         Assert.Equal(MembershipState.Member, victim.Node.Membership.State);
     }
 
-    /// <summary>Damage that shows while the node runs, and damage that keeps a store from being opened.</summary>
+    /// <summary>
+    /// Covers corruption that is detected at run time, and corruption that prevents a store from opening.
+    /// </summary>
     [Theory, InlineData(false), InlineData(true)]
     public void A_damaged_replica_is_fetched_anew_from_the_others(bool restarts)
     {
@@ -119,7 +121,10 @@ public class UnreadableStoreTests
         cluster.WaitUntilConverged(corrupt);
     }
 
-    /// <summary>It is never applied again, and what the others write must not fill the disk beside it.</summary>
+    /// <summary>
+    /// The stopped replica never applies its log again, so that log must not make the writes of other groups fill the
+    /// disk.
+    /// </summary>
     [Fact]
     public void The_log_of_a_stopped_replica_does_not_keep_the_nodes_log_above_its_limit()
     {
@@ -157,7 +162,9 @@ public class UnreadableStoreTests
         public IRecordStoreFactory? Inner { get; init; }
         public bool FailsWhileReclaiming { get; init; }
         public bool FailsToOpen { get; init; }
-        /// <summary>A part of the directory whose store cannot be read; shared by all copies.</summary>
+        /// <summary>
+        /// A substring of the directory name of the unreadable store. All copies of this object share the array.
+        /// </summary>
         public string?[] Broken { get; } = [null];
 
         public IRecordStore Open(string directory) => new Store(Inner!.Open(directory), this, directory);
@@ -168,7 +175,7 @@ public class UnreadableStoreTests
     {
         private bool IsBroken => stores.Broken[0] is { } broken && directory.Contains(broken, StringComparison.Ordinal);
 
-        /// <summary>So much that a sweep is due.</summary>
+        /// <summary>A broken store reports a log that is large enough to trigger a sweep.</summary>
         public override long LogBytes => IsBroken ? 1L << 40 : base.LogBytes;
 
         public override void ScanRecovered(RecordScan onRecord)

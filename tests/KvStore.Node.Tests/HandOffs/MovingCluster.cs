@@ -30,7 +30,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
     public GroupId OtherGroup(string key) =>
         World.Map.Groups.Select(group => group.Id).Last(group => group != RangeOf(key).Group);
 
-    /// <summary>Begins to move the key's range, or the part from <paramref name="splitKey"/> on.</summary>
+    /// <summary>Starts moving the key's range, or the part that begins at <paramref name="splitKey"/>.</summary>
     public HandOff Begin(string key, string splitKey = "", GroupId? target = null) => Begin(new ChangeClusterMap
     {
         BeginHandOff = new()
@@ -50,7 +50,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         },
     });
 
-    /// <summary>Waits until every running node has seen the end, and returns the outcome.</summary>
+    /// <summary>Waits until every running node has seen the hand-off finish, and returns the outcome.</summary>
     public HandOffPhase End(HandOff handOff)
     {
         World.RunUntil(
@@ -90,7 +90,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         return handOff;
     }
 
-    /// <summary>Sends a command as an SDK would: again and again under one sequence, with the newest route.</summary>
+    /// <summary>Sends a command as an SDK would, retrying with the same sequence number and the newest route.</summary>
     public async Task<CommandResult> SendAsync(string key, Command command, (LogIndex, GroupId)? session = null)
     {
         while (true)

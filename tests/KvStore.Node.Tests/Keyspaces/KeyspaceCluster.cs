@@ -37,7 +37,9 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
     public override RangeDescriptor RangeOf(string key) =>
         World.Up.Select(node => node.Node.Map).MaxBy(map => map?.Revision)!.Resolve(Id, Encoding.UTF8.GetBytes(key))!;
 
-    /// <summary>Begins to hand the keys from this one on, or all for an empty key, to another group.</summary>
+    /// <summary>
+    /// Starts a hand-off to another group of the keys that begin at this key, or of all keys if it is empty.
+    /// </summary>
     public HandOff BeginHandOff(string key) => Begin(key, splitKey: key);
 
     public void HandOff(string key) => Assert.Equal(HandOffPhase.Committed, End(BeginHandOff(key)));
@@ -66,7 +68,7 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         return World.Run(done.Task);
     }
 
-    /// <summary>Records the drop in the map, as a caller does that is killed right afterwards.</summary>
+    /// <summary>Records the drop in the map, like a caller that is killed immediately afterwards.</summary>
     public void BeginDrop()
     {
         var drop = new KeyspaceDrop { KeyspaceId = Id.Value, UnixTimeMs = World.WallClock.ToUnixTimeMilliseconds() };

@@ -83,7 +83,8 @@ public sealed class ForeignLeaseTests : IDisposable
         Register(lease);
         _owner.Time = 10 * Second;
         Advance(_owner);
-        // The group is told before the confirmation arrives, and announces again for somebody else.
+        // The group learns of the expiry before the confirmation arrives, and announces the lease again for another
+        // caller.
         EndHere(lease);
         Release(lease);
         Assert.False(Confirm(lease, ticket).Flag);
@@ -114,7 +115,7 @@ public sealed class ForeignLeaseTests : IDisposable
                 .Single().Flag);
         Assert.Equal(CommandStatus.LeaseNotFound,
             _user.Apply(new GroupCommand { RevokeLease = new RevokeLease { Lease = lease.Value } }).Single().Status);
-        // The owner releases nobody while the lease lives.
+        // The owner releases no group while the lease is alive.
         Assert.False(Release(lease).Flag);
         _user.Time = 1_000_000 * Second;
         Advance(_user);

@@ -6,7 +6,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Leases;
 
-/// <summary>Leases of one group, in apply.</summary>
+/// <summary>How the state machine of one group applies lease commands.</summary>
 public sealed class LeaseCommandTests : IDisposable
 {
     private const ulong Second = 1_000_000;
@@ -28,7 +28,7 @@ public sealed class LeaseCommandTests : IDisposable
         Advance();
         Assert.Null(_group.Get("a"));
         Assert.Null(_group.Get("b"));
-        // All keys of the range go at one revision.
+        // All keys of the range are deleted at one revision.
         Assert.Equal(before.Next, _group.Store.Revision);
         Assert.Null(Find(lease));
     }
@@ -65,7 +65,7 @@ public sealed class LeaseCommandTests : IDisposable
         Put("a", lease);
         _group.Time = 9 * Second;
         KeepAlive(lease);
-        // It was proposed for the deadline that the renewal has moved.
+        // This expiry was proposed for the old deadline, which the renewal has since extended.
         _group.Time = 10 * Second;
         Assert.False(Advance().Flag);
         Assert.Equal("v", _group.Get("a"));
@@ -150,7 +150,7 @@ public sealed class LeaseCommandTests : IDisposable
         Assert.Equal(CommandStatus.ResourceExhausted, Put("c", lease).Status);
         Assert.Equal(CommandStatus.ResourceExhausted, _group.Apply(GrantCommand(10 * Second)).Single().Status);
         Assert.Null(_group.Get("c"));
-        // What is attached already takes no more room.
+        // A key that is already attached uses no additional space.
         Assert.Equal(CommandStatus.Ok, Put("b", lease).Status);
         Assert.True(KeepAlive(lease).Flag);
         Revoke(lease);
@@ -194,7 +194,7 @@ public sealed class LeaseCommandTests : IDisposable
             Assert.InRange(keys - _group.Store.Keys, 0, LeaseLimits.EndsPerEntryMax);
             Assert.InRange(left - _group.Machine.Leases.All.Count(lease => lease.Phase == LeasePhase.Live), 0,
                 LeaseLimits.EndsPerEntryMax);
-            // Those whose turn has not come have ended all the same.
+            // Leases that have not been cleaned up yet are also reported as expired.
             Assert.Equal(count, Ended(KeepAlive([.. leases.Select(lease => lease.Id)])).Count);
             entries++;
         }

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.Node.Tests.Locks;
 
 /// <summary>
-/// A lock's home and two other groups, each a table with a log index of its own, messages between them that stay
-/// deliverable for ever, and what is expected of all that.
+/// Models a lock's home group and two other groups, and their expected behaviour. Each group is a table with its own
+/// log index, and messages between groups remain deliverable indefinitely.
 /// </summary>
 internal sealed class FencingModel
 {
@@ -57,7 +57,7 @@ internal sealed class FencingModel
         Compare();
     }
 
-    /// <summary>When everything is delivered, whoever is first in line holds its lock.</summary>
+    /// <summary>Delivers all messages, and asserts that the first claimant of each lock holds it.</summary>
     public void Finish()
     {
         foreach (var removal in _removals.ToList()) Remove(removal);
@@ -79,7 +79,7 @@ internal sealed class FencingModel
         if (_home.Find(name) is not { Holder: { } holder } record) return;
         if (holder.Lease != lease)
         {
-            // A token of the past releases nothing.
+            // A stale token releases nothing.
             Assert.False(_home.Release(name, record.Token - 1, Next(0)).Flag);
             return;
         }
@@ -98,7 +98,9 @@ internal sealed class FencingModel
         if (_home.Withdraw(name, lease, Next(0)).Flag) _claims[name].Remove(lease);
     }
 
-    /// <summary>The group's index is taken first, as the protocol has it; the admission travels.</summary>
+    /// <summary>
+    /// The group's log index is read first, as the protocol requires. The admission is delivered later as a message.
+    /// </summary>
     private void Register(string name, ulong group, int back)
     {
         var began = new LogIndex(_indexes[group]);
@@ -150,7 +152,7 @@ internal sealed class FencingModel
                 ? [] : [.. record.Holder is { } holder ? [holder.Lease] : Array.Empty<ulong>(),
                     .. record.Waiting.Select(claim => claim.Lease)];
             Assert.Equal(expected, found);
-            // Nobody holds it although somebody wants it: only because a group still accepts the last token.
+            // A lock with waiters may lack a holder only while a group still accepts the previous token.
             if (expected.Count > 0 && record!.Holder is null) Assert.NotEmpty(record.Groups);
             if (record?.Holder is not null)
             {

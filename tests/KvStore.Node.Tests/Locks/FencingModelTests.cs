@@ -4,8 +4,8 @@ using FsCheck.Fluent;
 namespace KvStore.Node.Tests.Locks;
 
 /// <summary>
-/// Any order of acquiring, releasing, ends of leases, and of messages between a lock's home and two other groups that
-/// come late, twice or never.
+/// Runs acquisitions, releases and lease expiries in random order, while messages between a lock's home group and two
+/// other groups are delayed, duplicated or lost.
 /// </summary>
 public sealed class FencingModelTests
 {

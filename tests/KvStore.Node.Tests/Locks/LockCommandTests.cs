@@ -8,7 +8,7 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Node.Tests.Locks;
 
-/// <summary>Locks and fenced writes of one group, in apply.</summary>
+/// <summary>How the state machine of one group applies lock commands and fenced writes.</summary>
 public sealed class LockCommandTests : IDisposable
 {
     private const ulong Second = 1_000_000;
@@ -193,7 +193,7 @@ public sealed class LockCommandTests : IDisposable
         Admit("a", 5, _group.Machine.Applied.Value);
         Assert.Equal(1, _group.Apply(_session, 1, Fenced("a", 5)).Number);
         Remove("a", 5);
-        // The answer of a write that was applied stays what it was.
+        // A retry of an applied write returns the original result.
         Assert.Equal(1, _group.Apply(_session, 1, Fenced("a", 5)).Number);
         Assert.Equal(CommandStatus.Fenced, _group.Apply(_session, 2, Fenced("a", 5)).Status);
     }

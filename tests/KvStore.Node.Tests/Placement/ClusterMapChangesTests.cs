@@ -7,7 +7,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Tests.Placement;
 
 /// <summary>
-/// How nodes and replicas change in the map, what is refused and why, and that a repeated command finds what it did.
+/// Covers changes to the nodes and replicas in the map, the reasons for refusals, and the idempotence of repeated
+/// commands.
 /// </summary>
 public class ClusterMapChangesTests
 {
@@ -24,7 +25,7 @@ public class ClusterMapChangesTests
         var raised = Changed(old, new ChangeClusterMap { RaiseClusterVersion = 2 });
         Assert.Equal(2u, raised.ClusterVersion);
         Assert.Null(ClusterMapChanges.Apply(raised, new ChangeClusterMap { RaiseClusterVersion = 1 }).Map);
-        // Who could not apply what comes next stops at this.
+        // A node that does not support the new version stops here, because it could not apply later entries.
         Assert.Throws<InvariantViolationException>(
             () => ClusterMapChanges.Apply(old, new ChangeClusterMap { RaiseClusterVersion = 99 }));
     }
@@ -128,7 +129,7 @@ public class ClusterMapChangesTests
     }
 
     /// <summary>
-    /// The id that was to come stays given. A leader with an older map may carry the wish out all the same.
+    /// The reserved replica id is not reused. A leader with an older map may still carry out the cancelled move.
     /// </summary>
     [Fact]
     public void A_move_is_taken_back_and_what_came_of_it_is_known()
@@ -139,7 +140,7 @@ public class ClusterMapChangesTests
         Assert.Equal(10ul, ClusterMapChanges.Apply(back, Move(from: 1, to: 4)).Number);
         Assert.Null(ClusterMapChanges.Apply(back, TakeBack(replica: 9)).Map);
 
-        // Another wish, which would keep replica 1; an older leader has put 9 in its place.
+        // A new pending move would keep replica 1, but an earlier leader has already replaced it with replica 9.
         var again = Changed(back, Move(from: 2, to: 4));
         var late = Copy(index: 10, voters: [2, 3, 9]);
         late.CopyReplicas.VoterNodes.Add([2, 3, 4]);
@@ -241,7 +242,8 @@ public class ClusterMapChangesTests
     private static readonly GroupId Data = new(1);
 
     /// <summary>
-    /// Four nodes, with a replica of the meta group each; group 1 on the first three of them, group 2 on the fourth.
+    /// Creates four nodes that each have a replica of the meta group. Group 1 is on the first three nodes, and group 2
+    /// is on the fourth.
     /// </summary>
     internal static ClusterMap Map(uint version)
     {

@@ -6,7 +6,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Placement;
 
-/// <summary>What the leader of the meta group wishes for next, step by step until nothing is left to do.</summary>
+/// <summary>Checks each change that the meta group's leader plans, until no change remains.</summary>
 public class MapChangePlannerTests
 {
     private static readonly ClusterMap First = ClusterMapChangesTests.Map(ClusterFeature.ChangingMap.Version);
@@ -60,7 +60,7 @@ public class MapChangePlannerTests
         Assert.Equal(Move(group: 1, from: 3, to: 4), Next(First, silent: 3));
         Assert.Null(Next(First, silent: [2, 3]));
         Assert.Null(MapChangePlanner.Of(First, Silence(TimeSpan.FromMinutes(29), 3)));
-        // Without a place to go everything stays as it is.
+        // Nothing changes if no node can take the replica.
         var full = Changed(First, new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = 4,
             State = (uint)NodeState.Draining } });
         full = Finished(Changed(full, Move(group: 2, from: 4, to: 1)), 2, [9]);
@@ -113,7 +113,7 @@ public class MapChangePlannerTests
         Assert.Null(Next(map));
         Assert.Equal(new ChangeClusterMap { TakeMoveBack = new TakeMoveBack { GroupId = 1, ReplicaId = 9 } },
             Next(map, silent: 4));
-        // It has come, and went silent before the old one could leave. Then it goes again.
+        // The new replica has joined, but became unresponsive before the old replica left, so it is removed again.
         map = Finished(map, 1, [1, 2, 3, 9]);
         Assert.Equal(9ul, Next(map, silent: 4)!.TakeMoveBack.ReplicaId);
         map = Changed(Changed(map, Next(map, silent: 4)!), new ChangeClusterMap { ReplicasPerGroup = 3 });
@@ -186,7 +186,7 @@ public class MapChangePlannerTests
         Assert.Equal([5ul, 6, 7, 8, 9], Next(map)!.PickVoters.Voters);
         map = Finished(Changed(map, Next(map)!), 0, [5, 6, 7, 8, 9], [10, 11]);
         Assert.Null(Next(map));
-        // One that votes is silent for good, and a live one takes its place.
+        // A permanently unresponsive voter is replaced by a live replica.
         Assert.Equal([6ul, 7, 8, 9, 10], Next(map, silent: 1)!.PickVoters.Voters);
     }
 

@@ -42,7 +42,8 @@ public sealed class RangePlacementTests
             var added = new GroupId((ulong)groups + 1);
             var after = RangePlacement.Place(Ranges(ranges), Groups(groups + 1), before, [added]);
             var moved = before.Count(r => after[r.Key] != r.Value);
-            // Its share by the ring, and what the others' smaller bound sends on.
+            // The limit covers the new group's share of the ring, and the ranges that the lower load limit displaces
+            // from other groups.
             return moved <= ranges * 2 / (groups + 1) + groups
                 && Loads(after).All(load => load <= RangePlacement.LoadMax(ranges, groups + 1));
         });

@@ -88,7 +88,7 @@ public sealed class PlacedClusterTests
         world.RunFor(TimeSpan.FromSeconds(1));
         var others = world.Map.Groups.Count(HasOnlyDefaultRanges) - 1;
 
-        // The first policy needs a new group. Each later one is weaker than that of the empty groups, too.
+        // The first policy needs a new group. Each later policy is also weaker than the policy of the empty groups.
         Place(world, Policy("eu", replicas: 1));
         foreach (var region in new[] { "us", "ap" }) PlaceNewKeyspace(region);
 

@@ -9,7 +9,9 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.Replicas;
 
-/// <summary>When another thread may take the worker's turn: it must not come to wait for the disk there.</summary>
+/// <summary>
+/// Covers when another thread may run the worker's iteration inline. That thread must never wait for the disk.
+/// </summary>
 public sealed class ApplyWorkerTests
 {
     private readonly ApplyWorker _worker = new(0, new NodeFailure(NullLogger.Instance));

@@ -8,7 +8,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.Replicas;
 
-/// <summary>What takes long in one group keeps no other group from applying.</summary>
+/// <summary>A slow entry in one group does not keep other groups from applying their entries.</summary>
 public sealed class LongApplyTests
 {
     private const string LongWorkers = "apply-long";

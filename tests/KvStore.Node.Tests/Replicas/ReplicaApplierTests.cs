@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.Replicas;
 
-/// <summary>Jobs in orders that take a narrow window between workers; none of these runs here.</summary>
+/// <summary>Runs jobs in orders that only rare races between workers produce. No worker runs in these tests.</summary>
 public sealed class ReplicaApplierTests : IDisposable
 {
     private readonly GroupHarness _group = GroupHarness.WithRange(out _);
@@ -42,7 +42,10 @@ public sealed class ReplicaApplierTests : IDisposable
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>They were on their way while it was installed. The next checkpoint would keep the old ones.</summary>
+    /// <summary>
+    /// The entries were in flight while the snapshot was installed. The next checkpoint would otherwise persist the old
+    /// members.
+    /// </summary>
     [Fact]
     public void Entries_that_a_snapshot_covers_do_not_bring_their_members_back()
     {
@@ -52,7 +55,9 @@ public sealed class ReplicaApplierTests : IDisposable
         Assert.Equal(installed, _group.Machine.Configuration);
     }
 
-    /// <summary>Else a crash before the WAL has dropped the log that it replaces would look like damage.</summary>
+    /// <summary>
+    /// Otherwise, a crash before the WAL drops the log that the snapshot replaces would look like corruption.
+    /// </summary>
     [Fact]
     public void A_checkpoint_says_that_it_is_of_a_snapshot_until_more_is_applied()
     {
@@ -63,7 +68,9 @@ public sealed class ReplicaApplierTests : IDisposable
         Assert.False(_applier.CaptureState().Installed);
     }
 
-    /// <summary>A removal that waited for it would keep all groups of the node from their checkpoints.</summary>
+    /// <summary>
+    /// A removal that waited for the inspection would block the checkpoints of all groups on the node.
+    /// </summary>
     [Fact]
     public void An_inspection_runs_though_the_replica_stops_during_a_long_entry()
     {

@@ -9,8 +9,8 @@ namespace KvStore.Node.Tests.Replicas;
 public sealed class ReplicaLoopTests
 {
     /// <summary>
-    /// A heartbeat that is stamped with a time before its own sending ends the follower's promise before the leader's
-    /// lease ends.
+    /// If a heartbeat had a timestamp from before it was sent, the follower's promise would expire before the leader's
+    /// lease.
     /// </summary>
     [Fact]
     public void What_comes_in_after_the_look_at_the_clock_waits_for_the_next_turn()

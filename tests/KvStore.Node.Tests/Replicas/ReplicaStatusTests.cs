@@ -8,7 +8,7 @@ public sealed class ReplicaStatusTests
     [Fact]
     public void A_status_never_shows_an_index_with_the_hash_of_another_one()
     {
-        // In the middle of a turn: an entry more is applied than the published hash covers.
+        // In the middle of a worker iteration, the applied index is one entry ahead of the published hash.
         var replica =
             new GroupReplica(new GroupId(1), new ReplicaId(1), null!, null!,
                 new ReplicaView(RaftRole.Follower, new Term(1), NodeId.None, Configuration.Empty), null)

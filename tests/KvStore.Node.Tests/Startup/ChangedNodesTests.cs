@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.Startup;
 
-/// <summary>A start after nodes have come and gone: the founders of the configuration are history.</summary>
+/// <summary>
+/// A node starts after membership changes, when the initial members in its configuration are out of date.
+/// </summary>
 public class ChangedNodesTests
 {
     [Fact]

@@ -62,7 +62,9 @@ public sealed class ClientSessionTests
         Assert.Equal(ClientSession.SessionBytes, _session.Bytes);
     }
 
-    /// <summary>The ring against a plain dictionary, with random windows, holes and acknowledgements.</summary>
+    /// <summary>
+    /// Compares the ring buffer with a plain dictionary, using random windows, gaps and acknowledgements.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

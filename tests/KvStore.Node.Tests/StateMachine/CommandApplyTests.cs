@@ -6,7 +6,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>What each command does to a range, and what it answers.</summary>
+/// <summary>Covers the effect of each command on a range, and its result.</summary>
 public sealed class CommandApplyTests : IDisposable
 {
     private readonly GroupHarness _group = WithRange(out _);
@@ -22,7 +22,7 @@ public sealed class CommandApplyTests : IDisposable
         Assert.Equal(["k=two 1/2/2"], _group.Content());
     }
 
-    /// <summary>Most of the time of a put was waiting for memory, one place after the other.</summary>
+    /// <summary>Without prefetching, a put spends most of its time waiting for one cache miss after another.</summary>
     [Theory, InlineData(2, 0), InlineData(3, 3), InlineData(64, 64), InlineData(150, 150)]
     public void What_an_entry_will_look_up_is_brought_near_at_once_but_for_one_or_two(int commands, long touched)
     {

@@ -18,7 +18,7 @@ public sealed class CounterOverflowTests
         Assert.Null(CommandValidator.Check(Batch(put).ToByteArray(), CommandLimits.Default, out _));
     }
 
-    /// <summary>An entry that names no cluster version may also be applied by an earlier release.</summary>
+    /// <summary>An entry without a cluster version may also be applied by an earlier release.</summary>
     [Theory]
     [InlineData(0U, 1UL)]
     [InlineData(3U, ulong.MaxValue)]

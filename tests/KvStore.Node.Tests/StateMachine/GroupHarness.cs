@@ -15,7 +15,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Node.Tests.StateMachine;
 
 /// <summary>
-/// One group's state machine over the in-memory store, with its log, so that it can crash and come back.
+/// One group's state machine on the in-memory store. The harness keeps the log, so that it can simulate a crash and
+/// recovery.
 /// </summary>
 internal sealed class GroupHarness : IDisposable
 {
@@ -38,7 +39,7 @@ internal sealed class GroupHarness : IDisposable
 
     public GroupStateMachine Machine { get; private set; }
     public ulong Time { get; set; }
-    /// <summary>The cluster version that entries name.</summary>
+    /// <summary>The cluster version that is recorded in entries.</summary>
     public uint Version { get; set; }
     public Term Term { get; set; } = new(1);
     public IReadOnlyList<Entry> Log => _log;
@@ -46,8 +47,7 @@ internal sealed class GroupHarness : IDisposable
     public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Incarnation)!;
 
     /// <summary>
-    /// A group whose range 7, [a, m) of the default keyspace at epoch 3, is there, and which has one session of 1000
-    /// µs.
+    /// Creates a group with range 7, which is [a, m) of the default keyspace at epoch 3, and one session of 1000 µs.
     /// </summary>
     public static GroupHarness WithRange(out SessionId session)
     {

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace KvStore.Node.Tests.StateMachine;
 
 /// <summary>
-/// A node passes the bytes of kvstore.v1 batches into the log as kvstore.statemachine commands, so the two must agree
-/// field by field; what the log leaves out is reserved there, so that nobody gives the number another meaning.
+/// A node copies the bytes of kvstore.v1 batches into the log as kvstore.statemachine commands, so the two schemas must
+/// agree field by field. Fields that the log omits are reserved in its schema, so that their numbers cannot be reused.
 /// </summary>
 public sealed class ProtoMirrorTests
 {

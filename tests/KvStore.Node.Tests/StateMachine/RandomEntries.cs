@@ -7,8 +7,8 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.StateMachine;
 
 /// <summary>
-/// A random log over few keys and sessions, by seed: every kind of command, retries, acknowledgements, expiry,
-/// eviction, compaction, other entry kinds.
+/// Generates a seeded random log over a few keys and sessions. It includes every kind of command, retries,
+/// acknowledgements, expiry, eviction, compaction and other entry kinds.
 /// </summary>
 internal sealed class RandomEntries(int seed)
 {

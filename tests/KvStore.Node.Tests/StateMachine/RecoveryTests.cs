@@ -7,8 +7,7 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Node.Tests.StateMachine;
 
 /// <summary>
-/// A replica that crashed and came back from its checkpoint and the log is in every respect the replica that never
-/// stopped.
+/// A replica that has recovered from its checkpoint and log is identical to a replica that never crashed.
 /// </summary>
 public sealed class RecoveryTests
 {

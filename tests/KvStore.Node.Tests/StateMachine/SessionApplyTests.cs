@@ -7,8 +7,8 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.StateMachine;
 
 /// <summary>
-/// Exactly once: a write that is tried again is answered again and applied once, or refused with an unknown outcome,
-/// never applied blindly.
+/// Covers exactly-once semantics. A retried write either returns its original result or is refused with an unknown
+/// outcome, and is never applied twice.
 /// </summary>
 public sealed class SessionApplyTests : IDisposable
 {

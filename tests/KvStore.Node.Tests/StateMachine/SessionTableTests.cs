@@ -68,8 +68,8 @@ public sealed class SessionTableTests
     }
 
     /// <summary>
-    /// Two tables that do the same agree in state, bytes and hash, also when one of them is captured and restored at
-    /// random.
+    /// Two tables that apply the same operations have equal state, bytes and hash, even if one of them is captured and
+    /// restored at random points.
     /// </summary>
     [Theory]
     [InlineData(1)]

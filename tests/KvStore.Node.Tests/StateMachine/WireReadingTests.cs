@@ -6,7 +6,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>The span readers say the same as the generated code about the same bytes.</summary>
+/// <summary>The span readers and the generated protobuf code parse the same bytes identically.</summary>
 public sealed class WireReadingTests
 {
     [Fact]
@@ -135,7 +135,7 @@ public sealed class WireReadingTests
         Assert.Equal(new EntryPayload { GroupTimeUs = 8 }, EntryPayload.Parser.ParseFrom(writer.Finish()));
     }
 
-    /// <summary>True when both could read the bytes, false when both refused.</summary>
+    /// <summary>Returns true if both readers parse the bytes, and false if both reject them.</summary>
     private static bool AssertSame(byte[] bytes)
     {
         RangeCommands? expected = null;

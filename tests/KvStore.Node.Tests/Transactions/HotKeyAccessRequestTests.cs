@@ -6,7 +6,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Transactions;
 
-/// <summary>Turns on the key A at its leader.</summary>
+/// <summary>How the leader of key A schedules turns for that hot key.</summary>
 public sealed class HotKeyAccessRequestTests : IDisposable
 {
     private readonly TransactionCluster _cluster = new(seed: 1);

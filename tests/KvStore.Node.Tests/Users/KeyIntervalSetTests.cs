@@ -5,7 +5,7 @@ namespace KvStore.Node.Tests.Users;
 
 public sealed class KeyIntervalSetTests
 {
-    /// <summary>Stands for the end of the keyspace, as 0 does for its start.</summary>
+    /// <summary>Represents the end of the keyspace, as 0 represents its start.</summary>
     private const int End = 9;
 
     [Fact]

@@ -9,8 +9,8 @@ using KvStore.Tests;
 namespace KvStore.Node.Tests.Users;
 
 /// <summary>
-/// Users and roles change under crashes, cuts and pauses, by seed: no node allows what no state of the last 5 s
-/// allowed. Revision N lets user N alone read key N alone, and revision 0, without users, everybody everything.
+/// Users and roles change during seeded crashes, partitions and pauses. A node may allow only what some state of the
+/// last 5 s allowed. Revision N lets only user N read, and only key N. Revision 0 has no users and allows everything.
 /// </summary>
 public sealed class WithdrawalTests
 {
@@ -63,7 +63,7 @@ public sealed class WithdrawalTests
         {
             CheckpointLogBytes = 1 << 10, FollowerLagBytesMax = 2 << 10, DataGroups = 1,
         });
-        // Of each revision, when any node first had a later one.
+        // For each revision, the time at which any node first had a later revision.
         var ended = new List<MonotonicTime>();
         var findings = new List<string>();
         var acknowledged = 0UL;
@@ -97,7 +97,9 @@ public sealed class WithdrawalTests
 
     private static ByteString KeyOf(ulong revision) => ByteString.CopyFromUtf8($"{revision:D6}");
 
-    /// <summary>Every second time the user before stays, and loses the key by the change of the role.</summary>
+    /// <summary>
+    /// Every second change keeps the previous user, who then loses access to the key through the changed role.
+    /// </summary>
     private static void Change(VirtualCluster cluster, KvNode node, Action<ulong> made)
     {
         var next = node.Users.Last.State.Revision + 1;

@@ -14,8 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Node.Tests.Watches;
 
 /// <summary>
-/// The watch worker of a node with one replica whose range is written directly, beside a list of all that was ever
-/// written.
+/// The watch worker of a node with one replica. Tests write directly to its range, and the harness records every write.
 /// </summary>
 internal sealed class HubHarness : IDisposable, ITimeSource
 {
@@ -51,7 +50,8 @@ internal sealed class HubHarness : IDisposable, ITimeSource
     public RangeStore Store => _groups[^1].Store;
 
     /// <summary>
-    /// Writes several keys in one revision; a null value deletes. Nobody sees it before <see cref="Publish"/>.
+    /// Writes several keys in one revision. A null value deletes the key. Watches see the writes only after
+    /// <see cref="Publish"/>.
     /// </summary>
     public void Write(params (string Key, string? Value)[] writes)
     {
@@ -98,7 +98,7 @@ internal sealed class HubHarness : IDisposable, ITimeSource
 
     public void Turn() => Hub.Run();
 
-    /// <summary>Turns until the worker would wait.</summary>
+    /// <summary>Runs the worker until it is idle.</summary>
     public void RunUntilQuiet()
     {
         for (var turns = 0; Hub.Run() is { } next && next <= Now;
@@ -106,7 +106,7 @@ internal sealed class HubHarness : IDisposable, ITimeSource
             Assert.True(turns < 10_000, "the worker does not come to rest");
     }
 
-    /// <summary>Everything that is there comes out at every consumer.</summary>
+    /// <summary>Delivers all pending events to every consumer.</summary>
     public void Drain()
     {
         bool any;
@@ -119,9 +119,7 @@ internal sealed class HubHarness : IDisposable, ITimeSource
         while (any);
     }
 
-    /// <summary>
-    /// What happens when a snapshot is installed: another store takes the place of this one, which is closed.
-    /// </summary>
+    /// <summary>Simulates the installation of a snapshot, which replaces the store and closes the old one.</summary>
     public void SwitchStore()
     {
         Publish();
@@ -144,5 +142,5 @@ internal sealed class HubHarness : IDisposable, ITimeSource
     }
 }
 
-/// <summary>One write as it should be told.</summary>
+/// <summary>One write, as a watch should report it.</summary>
 internal sealed record Write(ulong Revision, string Key, string? Value, string? Previous);

@@ -3,7 +3,9 @@ using KvStore.Node.Watches;
 
 namespace KvStore.Node.Tests.Watches;
 
-/// <summary>A consumer that keeps what it was told and checks, piece by piece, what holds of every watch.</summary>
+/// <summary>
+/// A consumer that records the events it receives, and checks the invariants of a watch on each batch.
+/// </summary>
 internal sealed class TestWatch(WatchQuery query) : IWatchSink
 {
     private bool _hasNews;
@@ -12,7 +14,7 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
     public List<Write> Told { get; } = [];
     public int Bookmarks { get; private set; }
     public NodeError? End { get; private set; }
-    /// <summary>Everything at or before it was told.</summary>
+    /// <summary>All events up to and including this revision have been delivered.</summary>
     public ulong Position { get; private set; }
     public bool IsCancelled { get; private set; }
 
@@ -22,7 +24,7 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
         _hasNews = true;
     }
 
-    /// <summary>Takes some pieces, if the worker said that there are any.</summary>
+    /// <summary>Consumes a limited number of batches, if the worker has signalled that any are available.</summary>
     public int Take(int piecesMax)
     {
         var taken = 0;
@@ -45,7 +47,9 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
         Watch.Cancel();
     }
 
-    /// <summary>What the watch has to tell of a history, up to where it is, or all of it.</summary>
+    /// <summary>
+    /// Returns the writes of a history that the watch must deliver up to the given revision, or all of them by default.
+    /// </summary>
     public IEnumerable<Write> Expected(IEnumerable<Write> history, ulong through = ulong.MaxValue) =>
         history.Where(
             write => write.Revision >= Watch.First.Value && write.Revision <= through && Covers(write)

@@ -84,7 +84,7 @@ public class WatchHubTests
     {
         using var harness = new HubHarness(queueBytes: 1000);
         var slow = harness.Open("a");
-        // Its queue is full with the last of them, which it finds out with the next.
+        // The last of these writes fills the watch's queue, which is detected on the next write.
         for (var i = 0; i < 11; i++)
         {
             harness.WriteAndPublish(("a", $"{i}"));

@@ -6,8 +6,8 @@ using KvStore.Tests;
 namespace KvStore.Node.Tests.Watches;
 
 /// <summary>
-/// Random writes, publishing, compaction, switched stores, slow consumers and watches of all kinds beside a naive
-/// model: the list of all writes.
+/// Compares watches of all kinds with a simple model, the list of all writes, under random writes, publishing,
+/// compaction, store switches and slow consumers.
 /// </summary>
 public class WatchModelTests
 {

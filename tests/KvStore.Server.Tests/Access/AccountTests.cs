@@ -14,7 +14,7 @@ using UsersState = KvStore.StateMachine.Protos.State.UsersState;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>How users come, sign in and go.</summary>
+/// <summary>Covers the creation, sign-in and deletion of users.</summary>
 public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     private KvUsers Accounts => cluster.Root.Users;

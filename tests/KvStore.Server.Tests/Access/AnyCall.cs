@@ -6,17 +6,17 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>What a node has said to one request of any method.</summary>
-/// <param name="Status">OK as soon as there is an answer.</param>
-/// <param name="Code">Of the call, or of the first operation or watch in it.</param>
-/// <param name="Bytes">The first answer, or the error.</param>
+/// <summary>A node's response to one request of any method.</summary>
+/// <param name="Status">OK if any response was received.</param>
+/// <param name="Code">The error code of the call, or of its first operation or watch.</param>
+/// <param name="Bytes">The first response, or the error.</param>
 internal sealed record AnyCall(StatusCode Status, ErrorCode Code, byte[] Bytes)
 {
     private static readonly Marshaller<byte[]> AsTheyAre = Marshallers.Create(bytes => bytes, bytes => bytes);
 
     public string Text => Encoding.Latin1.GetString(Bytes);
 
-    /// <param name="path">SERVICE/METHOD; a service without a package is of kvstore.v1.</param>
+    /// <param name="path">SERVICE/METHOD. A service without a package belongs to kvstore.v1.</param>
     public static async Task<AnyCall> MakeAsync(CallInvoker node, string path, IMessage? request,
         Metadata? headers = null)
     {
@@ -42,11 +42,11 @@ internal sealed record AnyCall(StatusCode Status, ErrorCode Code, byte[] Bytes)
         }
     }
 
-    /// <summary>Its stream has to stay open for the answer.</summary>
+    /// <summary>A watch needs its request stream to stay open until the response arrives.</summary>
     private static async Task<AnyCall> WatchAsync(CallInvoker node, WatchRequest request, CallOptions options)
     {
         using var call = new Watch.WatchClient(node).Watch(options);
-        // What has become of it, reading tells.
+        // If the write fails, the following read reports the error.
         await Task.WhenAny(call.RequestStream.WriteAsync(request));
         Assert.True(await call.ResponseStream.MoveNext());
         return Of(call.ResponseStream.Current.ToByteArray(), call.ResponseStream.Current.Updates[0].Ended?.Error);

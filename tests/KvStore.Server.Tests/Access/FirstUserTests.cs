@@ -7,7 +7,7 @@ using static KvStore.Server.Tests.Access.AccountTests;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>How a cluster is closed, and that it stays so.</summary>
+/// <summary>Covers how a cluster starts to require authentication, and that it keeps requiring it.</summary>
 public sealed class FirstUserTests : IAsyncLifetime
 {
     private readonly UserCluster _cluster = new();

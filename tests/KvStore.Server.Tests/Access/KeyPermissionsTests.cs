@@ -10,7 +10,7 @@ using static KvStore.Server.Tests.Access.UserCluster;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>A user reaches what the roles give, by every way, and nothing beside it.</summary>
+/// <summary>A user can access only the keys that the user's roles permit, through any operation.</summary>
 public sealed class KeyPermissionsTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Theory]

@@ -151,7 +151,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
         }
     }
 
-    /// <param name="expected">No code: the gate lets it pass.</param>
+    /// <param name="expected">The expected error code. No code means that the authorizer allows the call.</param>
     private async Task ExpectAsync(string? certificate, Func<string, ErrorCode> expected, Metadata? headers = null)
     {
         var (node, calls) = (cluster.Dial(certificate), await CallsAsync());
@@ -166,7 +166,10 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
         Assert.Equal(before, await cluster.Root.GetAsync(Key.Memory));
     }
 
-    /// <summary>About a key, a lease and a lock of root's; an empty request for the methods that name none.</summary>
+    /// <summary>
+    /// Returns requests that refer to a key, a lease and a lock of root. Methods that refer to none of them get an
+    /// empty request.
+    /// </summary>
     private async Task<List<(string Path, IMessage? Request)>> CallsAsync()
     {
         var root = cluster.Dial(cluster.Authority.Make("root-raw", "kvstore://test/client/root"));

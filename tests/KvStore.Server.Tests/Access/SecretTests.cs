@@ -6,7 +6,7 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>Tokens and passwords by themselves.</summary>
+/// <summary>Unit tests of tokens and passwords.</summary>
 public sealed class SecretTests
 {
     [Fact]

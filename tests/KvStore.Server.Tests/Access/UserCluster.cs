@@ -12,8 +12,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Server.Tests.Access;
 
 /// <summary>
-/// Two nodes that require TLS, each data group on one of them, so that the other passes calls on. Its administrator is
-/// "root".
+/// Two nodes that require TLS. Each data group is on one node, so that the other node forwards its calls. The
+/// administrator is "root".
 /// </summary>
 public sealed class UserCluster : IAsyncLifetime
 {
@@ -40,7 +40,7 @@ public sealed class UserCluster : IAsyncLifetime
         await Patiently.UntilAsync(() => Servers.All(server => !server.Node!.Users.Last.IsEmpty), "all know the user");
     }
 
-    /// <summary>Without users.</summary>
+    /// <summary>Starts the cluster without users.</summary>
     public async Task StartAsync(TlsMode second)
     {
         FounderOptions[] founders = [.. Homes.Select((home, i) => new FounderOptions
@@ -53,7 +53,7 @@ public sealed class UserCluster : IAsyncLifetime
                 NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1, ConsoleEnabled = true,
                 // Balancing would add groups a few seconds after the start, in the middle of some test.
                 BalanceNewCluster = false,
-                // A busy machine does not make a leader look lost.
+                // Long timeouts keep a busy machine from causing elections.
                 HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 2000,
                 ElectionTimeoutMaxMilliseconds = 2500,
             }, i == 0 ? TlsMode.Required : second);
@@ -63,7 +63,7 @@ public sealed class UserCluster : IAsyncLifetime
         await Root.Cluster.UpgradeAsync();
     }
 
-    /// <summary>A user with a role of the same name.</summary>
+    /// <summary>Adds a user with a role of the same name.</summary>
     /// <returns>The user's certificate.</returns>
     public async Task<string> AddAsync(string name, params KvPermission[] permissions)
     {
@@ -87,7 +87,7 @@ public sealed class UserCluster : IAsyncLifetime
     public KvClient SignIn(string name, string password = Password) =>
         Connect(null, options => (options.User, options.Password) = (name, password));
 
-    /// <summary>gRPC without the SDK, which would not use a bad certificate at all.</summary>
+    /// <summary>Connects with plain gRPC, because the SDK would refuse to use an invalid certificate.</summary>
     public CallInvoker Dial(string? certificate, int node = 0) => Opened(
         GrpcChannel.ForAddress($"https://{Homes[node].Options.ClientAddress}",
             new GrpcChannelOptions { HttpClient = Http(certificate) })).CreateCallInvoker();

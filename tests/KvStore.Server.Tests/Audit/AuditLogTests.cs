@@ -92,7 +92,7 @@ public sealed class AuditLogTests : IDisposable
 
     private static KeyAccess Get(byte[] key) => new("get", KeyPermissions.Read, "default", key);
 
-    /// <summary>More than three files full.</summary>
+    /// <summary>Writes enough records to fill more than three files.</summary>
     private static void Flood(AuditLog audit)
     {
         var access = new AccessRequest("drain", Scope.Cluster) { Subject = new string('x', 4000) };

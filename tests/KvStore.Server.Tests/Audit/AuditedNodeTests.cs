@@ -5,7 +5,7 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Audit;
 
-/// <summary>What a running node writes down.</summary>
+/// <summary>Covers the audit records that a running node writes.</summary>
 public sealed class AuditedNodeTests : IAsyncLifetime
 {
     private const string Password = "long enough a password";
@@ -58,7 +58,9 @@ public sealed class AuditedNodeTests : IAsyncLifetime
 
     public Task DisposeAsync() => _secured.DisposeAsync();
 
-    /// <summary>In short, and once: each attempt of a call has a line.</summary>
+    /// <summary>
+    /// Returns a summary of each record, without duplicates, because every attempt of a call is logged.
+    /// </summary>
     private List<string> Lines(string kind) =>
     [
         .. File.ReadLines(Path.Combine(Folder, $"{kind}.jsonl")).Select(text => JsonNode.Parse(text)!)

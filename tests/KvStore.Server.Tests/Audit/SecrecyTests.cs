@@ -12,7 +12,7 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.Audit;
 
-/// <summary>Alone, since it listens to all spans of the process.</summary>
+/// <summary>These tests run alone, because they listen to all spans of the process.</summary>
 [CollectionDefinition(nameof(SecrecyTests), DisableParallelization = true)]
 [Collection(nameof(SecrecyTests))]
 public sealed class SecrecyTests : IAsyncLifetime, IDisposable

@@ -4,7 +4,7 @@ using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Server.Tests.Configuration;
 
-/// <summary>docs/reference/grpc-api.md has every call of the .proto files, with what it takes and gives.</summary>
+/// <summary>docs/reference/grpc-api.md lists every call of the .proto files with its request and response.</summary>
 public sealed class GrpcApiPageTests
 {
     [Fact]

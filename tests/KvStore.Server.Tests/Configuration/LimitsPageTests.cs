@@ -14,7 +14,7 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Server.Tests.Configuration;
 
-/// <summary>The manual's table of limits is what the code has. Run with KVSTORE_REWRITE=1 to write it anew.</summary>
+/// <summary>The manual's table of limits matches the code. KVSTORE_REWRITE=1 regenerates the table.</summary>
 public sealed class LimitsPageTests
 {
     private const string Invalid = "The request fails with `INVALID_ARGUMENT`.";

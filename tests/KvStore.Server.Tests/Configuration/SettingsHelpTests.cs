@@ -4,8 +4,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Server.Tests.Configuration;
 
 /// <summary>
-/// What the program and the manual say of the settings is what the options type has. Run with KVSTORE_REWRITE=1 to
-/// write the manual's table anew.
+/// The settings in the program's help and in the manual match the options type. KVSTORE_REWRITE=1 regenerates the
+/// manual's table.
 /// </summary>
 public sealed class SettingsHelpTests
 {

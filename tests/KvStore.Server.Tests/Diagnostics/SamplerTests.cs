@@ -22,7 +22,8 @@ public sealed class SamplerTests
     [Fact]
     public void A_hot_key_and_a_single_large_value_are_found_among_a_million_operations()
     {
-        // The hot key always has the same places in its batch, with which the selection must not fall into step.
+        // The hot key is always at the same positions in its batch, so the sampling must not synchronize with that
+        // pattern.
         var batch = Validated(Enumerable.Range(0, 256).Select(i => Put(i % 4 == 0 ? "hot" : $"cold/{i}")));
         for (var i = 0; i < 4000; i++)
         {

@@ -6,7 +6,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// Bad input gets a definite error that names what and why; nothing is applied and the connection goes on.
+/// Bad input gets a definite error that states the cause. Nothing is applied, and the connection stays usable.
 /// </summary>
 public sealed class BadInputTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {

@@ -6,8 +6,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// Bad input to leases, transactions and fences on the wire: a definite error of the code that the proto names, and
-/// nothing applied. Watches have theirs in <see cref="WatchTests"/>.
+/// Bad input to leases, transactions and fences gets a definite error with the code that the .proto file documents, and
+/// nothing is applied. <see cref="WatchTests"/> covers bad input to watches.
 /// </summary>
 public sealed class CoordinationInputTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {

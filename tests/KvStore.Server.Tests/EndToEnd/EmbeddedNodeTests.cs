@@ -13,9 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>
-/// A node inside an application: it takes the application's configuration, log, lifetime and health checks.
-/// </summary>
+/// <summary>An embedded node uses the application's configuration, logging, lifetime and health checks.</summary>
 public sealed class EmbeddedNodeTests : IAsyncLifetime
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-server-").FullName;
@@ -33,7 +31,7 @@ public sealed class EmbeddedNodeTests : IAsyncLifetime
             ["KvStore:PeerAddress"] = $"127.0.0.1:{_ports[1]}",
             ["KvStore:HttpAddress"] = $"127.0.0.1:{_ports[2]}",
         });
-        // An application that wants to read all of its own.
+        // The application enables the most verbose level for its own logging.
         builder.Logging.SetMinimumLevel(LogLevel.Trace).AddProvider(_log);
         builder.AddKvStoreNode();
         builder.Services.AddHealthChecks().AddKvStoreNode();
@@ -60,7 +58,7 @@ public sealed class EmbeddedNodeTests : IAsyncLifetime
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_ports[2]}") };
         var client = new Kv.KvClient(channel);
         var key = ByteString.CopyFromUtf8("a");
-        await RequestsAsync(); // what is said once
+        await RequestsAsync(); // The first round triggers the one-time log messages.
         var before = _log.Lines.Count;
         const int rounds = 8;
         for (var i = 0; i < rounds; i++) await RequestsAsync();
@@ -126,8 +124,8 @@ public sealed class EmbeddedNodeTests : IAsyncLifetime
     public async Task Only_the_application_hears_the_signals_of_the_process()
     {
         await StartedAsync();
-        // The usual lifetime would end the streams of callers at SIGTERM, before the node has finished what it was
-        // asked.
+        // The default lifetime would close the callers' streams on SIGTERM, before the node has finished their
+        // requests.
         Assert.DoesNotContain("Console", Node.WebServices!.GetRequiredService<IHostLifetime>().GetType().Name,
             StringComparison.Ordinal);
     }

@@ -4,7 +4,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>A session whose caller takes no answers stands still alone.</summary>
+/// <summary>A session whose client reads no responses stalls without affecting other calls.</summary>
 public sealed class FullSessionTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]
@@ -26,8 +26,7 @@ public sealed class FullSessionTests(SingleNode node) : IClassFixture<SingleNode
              id++)
             request.Batches[0].Operations.Add(new Operation { Id = id, Get = new GetRequest { Key = key } });
 
-        // Until the node reads no more of it: a write that does not end while a hundred other calls are made, or fail
-        // to be.
+        // Writes until the node stops reading, which is assumed when a write stays pending during 100 other calls.
         for (var written = Task.CompletedTask; written.IsCompleted;)
         {
             written = session.RequestStream.WriteAsync(request);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Nodes that join a cluster of one, and what those are told that cannot.</summary>
+/// <summary>Nodes that join a single-node cluster, and the errors for nodes that cannot join.</summary>
 public sealed class JoinTests : IAsyncLifetime
 {
     private readonly SingleNode _first = new();
@@ -17,7 +17,7 @@ public sealed class JoinTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        // A busy machine does not make a node look lost.
+        // Long timeouts keep a node on a busy machine from appearing to be down.
         foreach (var node in (SingleNode[])[_first, _second, _third])
             node.Options =
                 node.Options with { ElectionTimeoutMinMilliseconds = 1200, ElectionTimeoutMaxMilliseconds = 1500 };
@@ -75,9 +75,9 @@ public sealed class JoinTests : IAsyncLifetime
         var request = new Protocol.V1.ReplaceNodeRequest { NodeId = 3, RequestId = 7 };
         await members.ReplaceNodeAsync(request);
         await Patiently.UntilAsync(() => another.NotReadyReason is null, "the node has its place");
-        // As after an answer that was lost.
+        // This simulates a retry after a lost response.
         await members.ReplaceNodeAsync(request);
-        // As when an interrupted command is repeated.
+        // This simulates the repetition of an interrupted command.
         await client.Cluster.ReplaceNodeAsync(3);
     }
 

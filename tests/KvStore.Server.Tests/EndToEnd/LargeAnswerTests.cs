@@ -5,8 +5,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// A batch of reads may ask for any number of bytes: they come in messages that every client takes (4 MiB by default),
-/// and no faster than it takes them.
+/// A batch of reads may request any number of bytes. The results arrive in messages within the clients' size limit (4
+/// MiB by default), and only as fast as the client reads them.
 /// </summary>
 public sealed class LargeAnswerTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
@@ -35,7 +35,7 @@ public sealed class LargeAnswerTests(SingleNode node) : IClassFixture<SingleNode
                     },
                 });
         using var session = Client.Session();
-        // Two of them: the second one waits until the client has taken answers of the first.
+        // The second batch waits until the client has read responses to the first.
         var second = batch.Clone();
         foreach (var operation in second.Operations) operation.Id += 100;
         await session.RequestStream.WriteAsync(new SessionRequest { Batches = { batch, second } });
@@ -117,7 +117,7 @@ public sealed class LargeAnswerTests(SingleNode node) : IClassFixture<SingleNode
             Route = await PutAsync("big/1", 1),
             Operations = { new Operation { Id = 1, Get = new GetRequest { Key = Text("big/1") } } },
         };
-        // Field 5 holds operations; as a number it is none.
+        // Field 5 holds operations, so a varint with that field number is not an operation.
         var strange =
             Batch.Parser.ParseFrom(
                 [.. batch.ToByteArray(), 5 << 3, 0,

@@ -7,7 +7,7 @@ using KvStore.Protocol.V1.Locking;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// What a node answers that cannot serve by itself: soon, long before the call's deadline, and certainly.
+/// A node that cannot serve a request by itself returns a definite answer long before the call's deadline.
 /// </summary>
 public sealed class LeaderlessTests
 {

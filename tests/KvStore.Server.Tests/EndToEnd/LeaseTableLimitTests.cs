@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>`LeaseMebibytesMax`, by the keys of one lease.</summary>
+/// <summary>The keys of a single lease reach the limit `LeaseMebibytesMax`.</summary>
 public sealed class LeaseTableLimitTests : IAsyncLifetime
 {
     private const int KeyBytes = 4000;

@@ -11,10 +11,10 @@ namespace KvStore.Server.Tests.EndToEnd;
 /// <summary>Leases through the SDK and the API of a real node, over all its groups.</summary>
 public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
-    /// <summary>One in each range of the default keyspace, which lie in several groups.</summary>
+    /// <summary>One key in each range of the default keyspace. The ranges are in several groups.</summary>
     private static readonly string[] Keys = ["a", "h", "o", "u"];
     /// <summary>
-    /// Outlasts every pause of a machine. A client whose clock is put forward keeps such a lease alive all the same.
+    /// Longer than any stall of the test machine. A client whose clock is advanced still renews such a lease.
     /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromHours(3);
     private static readonly TimeSpan RenewedAfter = TimeToLive / 3;
@@ -40,8 +40,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         Assert.Equal(Keys.Select(key => $"{key}-live"), status.Keys.Select(key => key.Key.ToString()).Order());
         Assert.Contains(lease.Id, await ToListAsync(Client.Leases.ListAsync()));
 
-        // For more than twice its time to live by the client's clock, and until the node will keep it for longer, by
-        // the machine's clock, than it was granted for.
+        // Renews for more than twice the TTL on the client's clock, and until the node's deadline in real time is later
+        // than the deadline of the original grant.
         var renewals = 0;
         await Patiently.UntilAsync(async () =>
         {
@@ -66,7 +66,7 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
     {
         var asked = Stopwatch.GetTimestamp();
         var lease = await Client.Leases.GrantUnattendedAsync(KvLeases.TimeToLiveMin);
-        // On a machine that stands still here it has ended already: not too early either.
+        // If the machine stalls here, the lease may already have expired, but it still must not expire early.
         var late =
             await Record.ExceptionAsync(
                 async () => await Client.PutAsync("a-left", "v", new KvWriteOptions { Lease = lease }));

@@ -12,9 +12,9 @@ namespace KvStore.Server.Tests.EndToEnd;
 /// <summary>Locks and elections through the SDK of a real node, with keys in all its groups.</summary>
 public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
-    /// <summary>One in each range of the default keyspace, which lie in several groups.</summary>
+    /// <summary>One key in each range of the default keyspace. The ranges are in several groups.</summary>
     private static readonly string[] Keys = ["a", "h", "o", "u"];
-    /// <summary>Outlasts every pause of a machine.</summary>
+    /// <summary>The TTL is longer than any stall of the test machine.</summary>
     private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(3) };
     private KvClient? _client;
 

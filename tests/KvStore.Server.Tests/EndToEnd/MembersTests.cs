@@ -4,7 +4,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Nodes that leave a cluster that serves.</summary>
+/// <summary>Nodes that leave a running cluster.</summary>
 public sealed class MembersTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public sealed class MembersTests
             Assert.Equal($"{i}", (await client.GetAsync($"{(char)('a' + (i % 26))}{i}"))?.ValueText);
         await Assert.ThrowsAsync<KvNotFoundException>(() => client.Cluster.DrainNodeAsync(2));
 
-        // Who knows the old address alone is told where the cluster is.
+        // A client that knows only the old address is redirected to the cluster.
         await using var late = await SingleNode.ConnectAsync([nodes.Endpoints[1]]);
         await MapAsync(late, map => map.Nodes is [{ Id: 1 }], "the node that has left knows the others");
     }
@@ -40,7 +40,7 @@ public sealed class MembersTests
         await using var nodes = await SomeNodes.StartAsync(count: 4, replicas: 3);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         using var done = new CancellationTokenSource();
-        // Keys of all ranges; each writer counts what was acknowledged to it.
+        // The keys cover all ranges. Each writer counts its acknowledged writes.
         var writers = "ahpv".Select(first => Task.Run(async () =>
         {
             var written = 0;

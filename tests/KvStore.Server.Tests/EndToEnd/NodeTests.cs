@@ -54,7 +54,7 @@ public sealed class NodeTests
         using var channel = GrpcChannel.ForAddress(node.Endpoint);
         using var session = new Kv.KvClient(channel).Session();
         using var observed = new Watch.WatchClient(channel).Watch();
-        // Both have reached the server when one of them, begun later on the same connection, is answered.
+        // A response to this request shows that both streams have reached the server, because they share a connection.
         await session.RequestStream.WriteAsync(new SessionRequest
         {
             Batches =
@@ -75,8 +75,8 @@ public sealed class NodeTests
         Assert.True(await observed.ResponseStream.MoveNext(CancellationToken.None));
         var ends = new[] { EndOfAsync(session.ResponseStream), EndOfAsync(observed.ResponseStream) };
         await node.DisposeAsync();
-        // Why is not told to one that has not read it before the connection closes; the stock client calls that
-        // INTERNAL.
+        // A client that has not read the status before the connection closes never receives it. The standard gRPC
+        // client then reports INTERNAL.
         Assert.All(await Task.WhenAll(ends),
             end => Assert.True(
                 end is { StatusCode: StatusCode.Unavailable }

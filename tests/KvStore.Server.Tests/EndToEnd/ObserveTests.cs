@@ -5,7 +5,7 @@ using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Elections are told by every node that can know, of two nodes.</summary>
+/// <summary>Elections can be observed through either node of a two-node cluster.</summary>
 public sealed class ObserveTests
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
@@ -13,7 +13,7 @@ public sealed class ObserveTests
     [Fact]
     public async Task Each_node_tells_of_an_election_with_or_without_a_replica_of_it()
     {
-        // Whatever is asked, one of the nodes has no replica of it.
+        // Each group has one replica, so one of the two nodes always lacks it.
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 1);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await using var leadership = await client.Elections.CampaignAsync("relayed", "first");

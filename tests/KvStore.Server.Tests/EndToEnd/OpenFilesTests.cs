@@ -4,7 +4,7 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>A node that may open few files, and more clients than that.</summary>
+/// <summary>A node with a low limit on open files, and more clients than that limit allows.</summary>
 public sealed class OpenFilesTests
 {
     private const int FilesMax = 600;
@@ -38,13 +38,14 @@ public sealed class OpenFilesTests
                     }
                     catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionReset)
                     {
-                        // Refused before this side knew that it was connected.
+                        // The node reset the connection before the connect call completed.
                     }
                 }
             }
 
             await node.SaysAsync("ClientAddress: the limit of 226 connections is reached, ");
-            // Between nodes the oldest that has not greeted makes room for the next, so that none is refused.
+            // On the peer port, the oldest connection without a handshake is closed to make room, so no new connection
+            // is refused.
             var value = new byte[512 << 10];
             for (var i = 0; i < 16; i++) await client.PutAsync("a", value);
             using var http = new HttpClient();

@@ -7,7 +7,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>What a node tells monitoring of the operations that it serves.</summary>
+/// <summary>Covers the metrics that a node reports for the operations that it serves.</summary>
 public sealed class OperationMetricsTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>The server as its users start it: a process of its own with arguments and an environment.</summary>
+/// <summary>Runs the server as users do, in a separate process with arguments and environment variables.</summary>
 internal sealed class ServerProgram : IAsyncDisposable
 {
     private readonly Process _process;
@@ -32,7 +32,7 @@ internal sealed class ServerProgram : IAsyncDisposable
 
     public IReadOnlyCollection<string> Errors => _errors;
 
-    /// <summary>Waits for the process to end by itself.</summary>
+    /// <summary>Waits for the process to exit by itself.</summary>
     public static async Task<(int ExitCode, IReadOnlyCollection<string> Output,
         IReadOnlyCollection<string> Errors)> RunAsync(params string[] arguments)
     {
@@ -47,7 +47,7 @@ internal sealed class ServerProgram : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until a line of the log says so; throws with all that was said when the process ends before.
+    /// Waits until a log line contains the words. If the process exits first, throws an exception with its output.
     /// </summary>
     public Task SaysAsync(string words) =>
         Patiently.UntilAsync(() => _output.Any(line => line.Contains(words, StringComparison.Ordinal))

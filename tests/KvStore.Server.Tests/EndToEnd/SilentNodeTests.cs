@@ -7,7 +7,7 @@ using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Nodes that pass requests on do not depend on the first node that they would ask.</summary>
+/// <summary>A node that forwards requests does not depend on the first node that it tries.</summary>
 public sealed class SilentNodeTests
 {
     private static CallOptions Patient => new(deadline: DateTime.UtcNow + Patiently.Limit);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>A node alone in its cluster, in this process, on real sockets and a real disk.</summary>
+/// <summary>An in-process single-node cluster with real sockets and a real disk.</summary>
 public sealed class SingleNode : IAsyncLifetime
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-server-").FullName;
@@ -32,25 +32,25 @@ public sealed class SingleNode : IAsyncLifetime
 
     public KvStoreServerOptions Options { get; set; }
 
-    /// <summary>An address that the node does not use, and nobody else.</summary>
+    /// <summary>A reserved address that neither the node nor any other test uses.</summary>
     public string SpareAddress => $"127.0.0.1:{_ports[3]}";
 
-    /// <summary>Another one.</summary>
+    /// <summary>A second reserved address.</summary>
     public string OtherSpareAddress => $"127.0.0.1:{_ports[4]}";
 
-    /// <summary>From its next start on; null: it logs nothing.</summary>
+    /// <summary>The loggers that the node uses from its next start on. Null disables logging.</summary>
     public ILoggerFactory? Loggers { get; set; }
 
-    /// <summary>While it runs.</summary>
+    /// <summary>The server, which is available only while the node runs.</summary>
     public KvStoreServer Server => _server!;
 
     public string Endpoint => $"http://{Options.ClientAddress}";
 
     public async Task InitializeAsync() => _server = await StartAsync(Options, FileSystems.ForThisPlatform(), Loggers);
 
-    /// <summary>A client whose calls outlast a busy machine.</summary>
-    /// <param name="time">Its clock; null: the machine's.</param>
-    /// <param name="transport">How its operations travel.</param>
+    /// <summary>Connects a client whose timeouts are long enough for a busy machine.</summary>
+    /// <param name="time">The client's clock, or null for the system clock.</param>
+    /// <param name="transport">The transport for the client's operations.</param>
     public Task<KvClient> ConnectAsync(TimeProvider? time = null, KvTransport transport = KvTransport.Session) =>
         ConnectAsync([Endpoint], time, transport);
 
@@ -80,7 +80,7 @@ public sealed class SingleNode : IAsyncLifetime
     }
 
     /// <summary>
-    /// Ends the node without a word to its clients, as far as a process can do that to a part of itself.
+    /// Stops the node without notifying its clients, which is as close to a crash as an in-process node allows.
     /// </summary>
     public async Task CrashAsync()
     {
@@ -92,7 +92,7 @@ public sealed class SingleNode : IAsyncLifetime
     public static Task<KvStoreServer> StartAsync(KvStoreServerOptions options) =>
         StartAsync(options, FileSystems.ForThisPlatform());
 
-    /// <summary>The same on a disk of the test's.</summary>
+    /// <summary>Starts a node on a file system that the test supplies, and waits until it serves.</summary>
     internal static async Task<KvStoreServer> StartAsync(KvStoreServerOptions options, IFileSystem disk,
         ILoggerFactory? loggers = null, TimeProvider? wallClock = null)
     {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>What the log says of calls that took long: where a write's time went.</summary>
+/// <summary>The log entries for slow calls show where a write spent its time.</summary>
 public sealed partial class SlowCallTests : IAsyncLifetime
 {
     private readonly StalledDisk _disk = new();
@@ -31,7 +31,7 @@ public sealed partial class SlowCallTests : IAsyncLifetime
     public async Task A_put_that_waited_for_the_disk_says_so(KvTransport transport)
     {
         await using var client = await _node.ConnectAsync(transport: transport);
-        // The log has one such line a second, and the first may be of something else.
+        // The log has at most one such line per second, and the first line may be about another call.
         while (!_log.Any(line => PutWaitedForLog().IsMatch(line)))
         {
             _disk.Stall();

@@ -20,7 +20,7 @@ public sealed class SomeNodes : IAsyncDisposable
         Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null) => StartAsync(
             count, replicas, [.. Enumerable.Range(0, count).Select(_ => FileSystems.ForThisPlatform())], adjust);
 
-    /// <summary>The same on disks of the test's, one for each node.</summary>
+    /// <summary>Starts a cluster on file systems that the test supplies, one per node.</summary>
     internal static async Task<SomeNodes> StartAsync(int count, int replicas, IFileSystem[] disks,
         Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null)
     {
@@ -39,7 +39,7 @@ public sealed class SomeNodes : IAsyncDisposable
             BalanceNewCluster = false,
             // A background pass could repair a corrupt file before a test has verified it.
             ScrubIntervalSeconds = 0,
-            // A busy machine does not make a leader look lost.
+            // Long timeouts keep a busy machine from causing elections.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };
         foreach (var home in nodes._homes) home.Options = adjust?.Invoke(home.Options) ?? home.Options;
@@ -53,7 +53,7 @@ public sealed class SomeNodes : IAsyncDisposable
 
     public KvStoreServer Server(ulong id) => _servers[id];
 
-    /// <summary>Without a word to the others.</summary>
+    /// <summary>Stops a node without notifying the other nodes.</summary>
     public async Task EndAsync(ulong id)
     {
         _servers.Remove(id, out var server);

@@ -3,15 +3,14 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// The platform's disk, whose syncs stand still while a gate is closed: what is proposed meanwhile is neither committed
-/// nor refused.
+/// A real disk whose syncs can be blocked. Writes that are proposed during that time are neither committed nor refused.
 /// </summary>
 internal sealed class StalledDisk : IFileSystem
 {
     private readonly IFileSystem _disk = FileSystems.ForThisPlatform();
     private readonly Gate _gate = new();
 
-    /// <summary>Whether a sync has come and stands.</summary>
+    /// <summary>Whether a sync is currently blocked.</summary>
     public bool HoldsUp => _gate.HoldsUp;
 
     public void Stall() => _gate.Close();

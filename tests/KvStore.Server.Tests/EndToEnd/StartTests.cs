@@ -4,8 +4,8 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// What a node says that cannot start, or whose settings are not what they seem: from a process of its own, as its
-/// users meet it.
+/// Covers the messages of a node that cannot start or has misleading settings. The node runs in a separate process, as
+/// it does for users.
 /// </summary>
 public sealed class StartTests : IDisposable
 {
@@ -48,7 +48,7 @@ public sealed class StartTests : IDisposable
     public async Task An_address_of_another_machine_is_one_line_with_the_remedy_and_exit_code_1(string setting,
         string remedy)
     {
-        // TEST-NET-1: nobody's.
+        // The address is in TEST-NET-1, which is assigned to no host.
         await RefusedAsync($"{setting} 192.0.2.1:7101: Cannot assign requested address{remedy}", $"--{setting}",
             "192.0.2.1:7101", "--Insecure", "true");
         Assert.False(Directory.Exists($"{_home}/data"), "ports come first");

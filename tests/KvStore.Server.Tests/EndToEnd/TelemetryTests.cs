@@ -11,8 +11,8 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// What a node tells OpenTelemetry. Other nodes run in this process too: a trace of the test's own, and keyspaces and
-/// errors that nobody else has, tell the rest apart.
+/// Covers what a node reports to OpenTelemetry. Other nodes run in this process too, so each test identifies its data
+/// by its own trace, keyspaces and errors.
 /// </summary>
 public sealed class TelemetryTests : IClassFixture<SingleNode>, IDisposable
 {
@@ -161,7 +161,7 @@ public sealed class TelemetryTests : IClassFixture<SingleNode>, IDisposable
 
     private string Parent(ActivitySpanId span) => $"00-{_trace}-{span}-01";
 
-    /// <summary>It may end after its caller has the answer.</summary>
+    /// <summary>The span may end after the caller has received the response.</summary>
     private async Task<Activity> SpanOfAsync(ActivitySpanId caller)
     {
         await Patiently.UntilAsync(() => _spans.Any(span => span.ParentSpanId == caller), "the span has ended");

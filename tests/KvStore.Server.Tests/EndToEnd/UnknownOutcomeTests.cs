@@ -5,19 +5,20 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>A write whose deadline passes after it was proposed says that it may still take effect.</summary>
+/// <summary>A write whose deadline passes after it was proposed reports that it may still take effect.</summary>
 public sealed class UnknownOutcomeTests : IAsyncLifetime
 {
     private const string DeadlineExceeded = "4";
     private readonly StalledDisk _disk = new();
     private readonly SingleNode _node = new();
-    // Unlike a gRPC client it has no timer of its own that could end the call first.
+    // Unlike a gRPC client, this client has no deadline timer that could cancel the call first.
     private readonly HttpClient _http = new();
     private KvStoreServer _server = null!;
 
     public async Task InitializeAsync()
     {
-        // Long enough that the leader does not give up on its disk, with an unknown outcome too, before the deadline.
+        // Long timeouts keep the leader from stepping down over its stalled disk before the deadline, which would also
+        // produce an unknown outcome.
         _server =
             await SingleNode.StartAsync(
                 _node.Options with { ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 4500 },
@@ -40,8 +41,8 @@ public sealed class UnknownOutcomeTests : IAsyncLifetime
         Assert.Equal("0", (await CallAsync("Put", put, "60S")).Status);
         _disk.Stall();
         var (status, error) = await CallAsync("Put", put, "1S");
-        // On a machine that stands still the deadline can pass before the write is proposed, which nobody then waits
-        // for to be synced, and the leader can have given up on its disk first.
+        // If the machine stalls, the deadline can pass before the write is proposed, and then no sync is blocked. The
+        // leader may also have stepped down first because of its stalled disk.
         Assert.Equal(_disk.HoldsUp, error!.OutcomeUnknown);
         if (error.Code != ErrorCode.Unavailable)
             Assert.Equal((DeadlineExceeded, ErrorCode.DeadlineExceeded), (status, error.Code));

@@ -6,7 +6,7 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>One raw stream of watches and a client for writes beside it.</summary>
+/// <summary>A raw watch stream, and a client for writes.</summary>
 internal sealed class WatchConversation : IDisposable
 {
     private readonly GrpcChannel _channel;
@@ -43,7 +43,7 @@ internal sealed class WatchConversation : IDisposable
         Assert.Equal((create.WatchId, WatchUpdate.UpdateOneofCase.Created), (update.WatchId, update.UpdateCase));
     }
 
-    /// <summary>So many events of the only watch.</summary>
+    /// <summary>Reads the given number of events from the stream's only watch.</summary>
     public async Task<List<V1.WatchEvent>> EventsAsync(int count)
     {
         var events = new List<V1.WatchEvent>();

@@ -163,7 +163,7 @@ public sealed class WatchTests(SingleNode node) : IClassFixture<SingleNode>
                 {
                     while (true) await talk.NextAsync();
                 });
-                // the stock client names a closed connection either way
+                // The standard gRPC client reports a closed connection with either status.
                 Assert.True(e.StatusCode is StatusCode.Unavailable or StatusCode.Internal, e.Status.ToString());
             }
             await own.InitializeAsync();
@@ -227,7 +227,7 @@ public sealed class WatchTests(SingleNode node) : IClassFixture<SingleNode>
             while (update.UpdateCase == WatchUpdate.UpdateOneofCase.Created && id < 5000)
                 update = await WatchFromAsync(1);
             Assert.Equal(ErrorCode.Compacted, update.Ended.Error.Code);
-            // History that was written just now may be compacted once more meanwhile: then a later revision is named.
+            // Recent history may be compacted again in the meantime. The error then reports a later revision.
             for (var compacted = 0UL; update.UpdateCase == WatchUpdate.UpdateOneofCase.Ended;
                  update = await WatchFromAsync(compacted + 1))
             {

@@ -2,10 +2,10 @@ using KvStore.Client;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Whoever takes another port of a node for the clients' one is told, and at once.</summary>
+/// <summary>A client that connects to a port other than the client port gets an immediate error.</summary>
 public sealed class WrongPortTests(SingleNode node) : IClassFixture<SingleNode>
 {
-    /// <summary>A client that had to wait for its time limit would exceed the test's patience.</summary>
+    /// <summary>These timeouts are so long that the test fails if the client waits for one of them.</summary>
     private static readonly KvClientOptions Forever = new()
     {
         ConnectTimeout = TimeSpan.FromHours(1), Timeout = TimeSpan.FromHours(1),

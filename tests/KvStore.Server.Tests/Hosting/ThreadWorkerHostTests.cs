@@ -173,8 +173,8 @@ public sealed class ThreadWorkerHostTests : IDisposable
     }
 
     /// <summary>
-    /// The worker's own thread stands between two turns until <see cref="HeldClock.LetGo"/>: awake, it would take at
-    /// once the turn that another thread means to take.
+    /// Starts a worker whose thread is blocked between two iterations until <see cref="HeldClock.LetGo"/>. Otherwise,
+    /// that thread would immediately run the iteration that the test wants another thread to run inline.
     /// </summary>
     private IWakeup StartHeld(Recorder worker)
     {
@@ -185,8 +185,8 @@ public sealed class ThreadWorkerHostTests : IDisposable
     }
 
     /// <summary>
-    /// The clock of this machine; the threads of some workers do not get an answer for a while. An idle worker's thread
-    /// asks before it sleeps.
+    /// The system clock, except that it blocks the threads of selected workers when they read it. An idle worker's
+    /// thread reads the clock before it sleeps.
     /// </summary>
     private sealed class HeldClock : ITimeSource
     {

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Http;
 
-/// <summary>The document, the refusal of bad requests, and nodes that stop.</summary>
+/// <summary>Covers the OpenAPI document, the refusal of bad requests, and nodes that stop.</summary>
 public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private static readonly HttpClient Plain =

@@ -14,8 +14,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace KvStore.Server.Tests.Pipeline;
 
 /// <summary>
-/// Every route of every API passes the pipeline. Only the pipeline checks the cluster id, so a route that refuses
-/// another cluster's id is behind it. <see cref="RequestPipelineTests"/> shows that it then passes all stages.
+/// Every route of every API passes through the pipeline. Only the pipeline checks the cluster id, so a route that
+/// refuses another cluster's id must use it. <see cref="RequestPipelineTests"/> shows that a request then passes
+/// through all stages.
 /// </summary>
 public sealed partial class EveryRouteTests(PipelineNode node) : IClassFixture<PipelineNode>
 {

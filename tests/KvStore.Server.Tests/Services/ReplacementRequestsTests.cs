@@ -8,7 +8,9 @@ namespace KvStore.Server.Tests.Services;
 
 public sealed class ReplacementRequestsTests
 {
-    /// <summary>A node that loses its disk twice in ten seconds asked for its place before, too.</summary>
+    /// <summary>
+    /// If a node loses its disk twice within ten seconds, its earlier replacement request is still recorded.
+    /// </summary>
     [Fact]
     public async Task Who_has_the_place_already_asks_for_it_no_more()
     {
@@ -23,7 +25,7 @@ public sealed class ReplacementRequestsTests
     private static NodeRecord Newcomer(byte incarnation) =>
         new() { NodeId = 5, Incarnation = ByteString.CopyFrom(incarnation) };
 
-    /// <summary>Each look at it takes a second.</summary>
+    /// <summary>A clock that advances by one second on each reading.</summary>
     private sealed class Clock : ITimeSource
     {
         private long _seconds;

@@ -16,8 +16,8 @@ public sealed class WriteProposalsTests
     private readonly ManualTimer _timer = new();
 
     /// <summary>
-    /// Each caller waits for its write before it makes the next, as callers do: with a single one, nothing behind it
-    /// helps a write that nobody proposes.
+    /// Each caller waits for its write before it starts the next, as real callers do. With a single caller, no later
+    /// write can hide a write that was never proposed.
     /// </summary>
     [Theory, InlineData(1), InlineData(4), InlineData(9)]
     public void Every_write_is_proposed_once_whoever_adds_it_when(int callers)
@@ -109,7 +109,7 @@ public sealed class WriteProposalsTests
         }
     }
 
-    /// <summary>A clock of one timer, which fires when it is told to.</summary>
+    /// <summary>A clock with one timer, which the test fires manually.</summary>
     private sealed class ManualTimer : TimeProvider, ITimer
     {
         private Action? _callback;

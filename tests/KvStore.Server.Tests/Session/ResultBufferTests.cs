@@ -9,7 +9,7 @@ using KeyValue = KvStore.Storage.Engine.KeyValue;
 
 namespace KvStore.Server.Tests.Session;
 
-/// <summary>What is written by hand must be what the generated code reads.</summary>
+/// <summary>The generated protobuf code must be able to read the output of the custom encoder.</summary>
 public sealed class ResultBufferTests
 {
     private static readonly ulong[] Numbers = [0, 1, 127, 128, 16_383, 16_384, uint.MaxValue, ulong.MaxValue];

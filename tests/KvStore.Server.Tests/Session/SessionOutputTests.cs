@@ -7,7 +7,7 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Tests.Session;
 
-/// <summary>Answers that a client does not take are bounded in bytes, whatever was asked.</summary>
+/// <summary>The responses that a client has not read are limited in bytes, regardless of the requests.</summary>
 public sealed class SessionOutputTests
 {
     private readonly SlowClient _client = new();
@@ -194,7 +194,7 @@ public sealed class SessionOutputTests
         _output.PostAndWrite(piece);
     }
 
-    /// <summary>Takes no message before it is told to.</summary>
+    /// <summary>Accepts no message until the test allows it.</summary>
     private sealed class SlowClient : IServerStreamWriter<RawResponse>
     {
         private readonly TaskCompletionSource _takes = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,7 +6,9 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Shares;
 
-/// <summary>Shares at a running node. One large value overdraws them for longer than any test waits.</summary>
+/// <summary>
+/// Per-user rate limits on a running node. One large value exceeds the quota for longer than any test waits.
+/// </summary>
 public sealed class FairShareTests(NodeWithTls secured) : IClassFixture<NodeWithTls>
 {
     private static readonly byte[] Large = new byte[1_000_000];

@@ -26,7 +26,7 @@ public sealed class UserTokenBucketTests
             }
         }
 
-        // Ten seconds, and one that was saved up.
+        // The total is the quota for ten seconds plus an initial burst of one second.
         Assert.InRange(served.Sum(), 1099, 1101);
         Assert.All(served, count => Assert.InRange(count, 50, 60));
     }

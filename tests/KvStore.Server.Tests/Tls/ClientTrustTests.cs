@@ -10,7 +10,7 @@ using HealthClient = Grpc.Health.V1.Health.HealthClient;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>Clients with TLS at a node whose settings do not fit them, or cease to.</summary>
+/// <summary>TLS clients of a node whose settings do not match theirs, from the start or after a change.</summary>
 public sealed class ClientTrustTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new();

@@ -3,7 +3,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>What a node says of files that it cannot use, and how it takes up new ones.</summary>
+/// <summary>Covers how a node reports unusable certificate files, and how it reloads new ones.</summary>
 public sealed class CredentialTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -54,7 +54,7 @@ public sealed class CredentialTests : IDisposable
     public void A_link_that_leads_elsewhere_is_a_change()
     {
         if (OperatingSystem.IsWindows()) return;
-        // As Kubernetes lays a secret: the files are links through one to a directory, and that one is replaced.
+        // Kubernetes mounts a secret this way: the files are links through one directory link, which is then replaced.
         var certificate = _authority.MakeNode(1);
         var home = Path.GetDirectoryName(certificate)!;
         Lay("first");

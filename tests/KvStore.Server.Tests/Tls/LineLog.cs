@@ -4,14 +4,14 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>Keeps what is logged, to look at or to wait for.</summary>
+/// <summary>Records log lines, so that a test can inspect them or wait for them.</summary>
 internal sealed class LineLog : ILogger, ILoggerFactory
 {
     private readonly BlockingCollection<string> _lines = [];
 
     public IReadOnlyList<string> Lines => [.. _lines];
 
-    /// <summary>Takes lines until one has the words.</summary>
+    /// <summary>Consumes lines until one contains the words.</summary>
     public void Await(string words)
     {
         while (_lines.TryTake(out var line, Patiently.Limit))

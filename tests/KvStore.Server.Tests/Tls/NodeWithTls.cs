@@ -4,14 +4,14 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>A node that takes TLS only, and its clients.</summary>
+/// <summary>A node that accepts only TLS, and its clients.</summary>
 public sealed class NodeWithTls : IAsyncLifetime
 {
     public SingleNode Node { get; } = new();
 
     public TestAuthority Authority { get; } = new();
 
-    /// <summary>By certificate, or by the password if there is one.</summary>
+    /// <summary>Connects with the password if one is given, and otherwise with a certificate.</summary>
     public Task<KvClient> ConnectAsync(string user, KvTransport transport = KvTransport.Session,
         string? password = null)
     {

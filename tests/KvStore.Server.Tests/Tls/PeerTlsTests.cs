@@ -9,7 +9,9 @@ using KvStore.Server.Transport;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>TLS between nodes: what is sent, who speaks with whom, and who is no node.</summary>
+/// <summary>
+/// Covers TLS between nodes: the data on the wire, which nodes may connect, and the rejection of other peers.
+/// </summary>
 public sealed class PeerTlsTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -111,7 +113,7 @@ public sealed class PeerTlsTests : IDisposable
             }
             catch (IOException)
             {
-                // The node has ended the connection.
+                // The node has closed the connection.
             }
 
             _log.Await(why);

@@ -4,7 +4,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>A node that takes TLS only.</summary>
+/// <summary>A node that accepts only TLS.</summary>
 public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTls>
 {
     private string Address => node.Node.Options.ClientAddress;
@@ -90,7 +90,7 @@ public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTl
     private async Task RefusedAsync(string? certificate, string why)
     {
         var options = Authority.ClientOptions(certificate);
-        // A client that had to wait for its time limit would exceed the test's patience.
+        // These timeouts are so long that the test fails if the client waits for one of them.
         options.ConnectTimeout = options.Timeout = TimeSpan.FromHours(1);
         await using var client = new KvClient(Address, options);
         foreach (var call in (Func<Task>[])[() => KvClient.ConnectAsync(Address, options),

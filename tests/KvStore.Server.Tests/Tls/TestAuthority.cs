@@ -6,7 +6,9 @@ using KvStore.Server.Configuration;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>Makes certificates of any kind, wrong ones too, as files of a directory that ends with it.</summary>
+/// <summary>
+/// A test CA that issues valid and invalid certificates as files in a directory, which is deleted on disposal.
+/// </summary>
 public sealed class TestAuthority : IDisposable
 {
     public const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
@@ -22,7 +24,7 @@ public sealed class TestAuthority : IDisposable
         File = Write("ca.crt", _root.ExportCertificatePem());
     }
 
-    /// <summary>One between <paramref name="above"/> and the certificates that it makes.</summary>
+    /// <summary>Creates an intermediate CA that is signed by <paramref name="above"/>.</summary>
     public TestAuthority(TestAuthority above, int ends = 500)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -31,11 +33,11 @@ public sealed class TestAuthority : IDisposable
         File = Write("ca.crt", _root.ExportCertificatePem());
     }
 
-    /// <summary>The authority's certificate.</summary>
+    /// <summary>The path of the CA certificate.</summary>
     public string File { get; }
 
-    /// <summary>Two files whose names begin with <paramref name="name"/>.</summary>
-    /// <returns>The certificate's; the key's ends with <c>.key</c>.</returns>
+    /// <summary>Writes a certificate file and a key file whose names begin with <paramref name="name"/>.</summary>
+    /// <returns>The path of the certificate. The path of the key ends with <c>.key</c>.</returns>
     public string Make(string name, string? uri, string[]? usages = null, int ends = 200, int begins = 0,
         DateTimeOffset? until = null)
     {
@@ -57,7 +59,7 @@ public sealed class TestAuthority : IDisposable
 
     public string MakeNode(ulong node) => Make($"node-{node}", $"kvstore://test/node/{node}");
 
-    /// <summary>Puts the authority's certificate at the end of a file.</summary>
+    /// <summary>Appends the CA certificate to a file.</summary>
     public void AppendTo(string file) => System.IO.File.AppendAllText(file, "\n" + _root.ExportCertificatePem());
 
     public static string KeyOf(string certificate) => Path.ChangeExtension(certificate, ".key");

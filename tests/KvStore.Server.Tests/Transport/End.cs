@@ -12,10 +12,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Transport;
 
-/// <summary>One node's transport, and what came to it.</summary>
+/// <summary>One node's transport, and the frames that it has received.</summary>
 internal sealed class End : IFrameReceiver, IDisposable
 {
-    // No test waits for what a link does by itself after a time, and none fails because this machine took its time.
+    // A timeout so long that no test depends on a link's timers or fails because the machine is slow.
     private static readonly TimeSpan Never = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SilenceMax = 2 * TimeLimit;
@@ -47,14 +47,14 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     public TcpTransport Transport { get; }
 
-    /// <summary>Connections without TLS that could have it.</summary>
+    /// <summary>The plaintext connections that could use TLS.</summary>
     public PlainConnections Plain { get; } = new();
 
     public IPEndPoint EndPoint { get; }
 
     public Func<NodeId, Hello, string?> Refuse { get; init; } = (_, _) => null;
 
-    /// <summary>The node that this one knows to be removed from the cluster.</summary>
+    /// <summary>The node that this transport treats as removed from the cluster.</summary>
     public NodeId Removed { get; init; }
 
     /// <summary>Changes each handshake that this node sends.</summary>

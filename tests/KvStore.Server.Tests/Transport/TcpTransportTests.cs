@@ -40,7 +40,7 @@ public sealed class TcpTransportTests
             StringComparison.Ordinal);
     }
 
-    /// <summary>What a release that says nothing of versions sends, and what it reads of the answer.</summary>
+    /// <summary>Simulates the handshake of a release that neither sends nor reads version fields.</summary>
     [Fact]
     public void A_node_of_an_earlier_release_is_refused_once_the_cluster_has_a_version_that_it_does_not_know()
     {

@@ -8,7 +8,7 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.WebConsole;
 
-/// <summary>The console's own rules on a node without TLS. tests/console has the tests in a browser.</summary>
+/// <summary>The console's access rules on a node without TLS. The browser tests are in tests/console.</summary>
 public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
     : IClassFixture<ConsoleAccessTests.ConsoleNode>
 {

@@ -1,4 +1,7 @@
-"""Stock Python gRPC (the C core) as the client of a node.   client.py HOST:PORT, with the generated messages on PYTHONPATH"""
+"""Tests a node with the standard Python gRPC client (the C core).
+
+Usage: client.py HOST:PORT, with the generated messages on PYTHONPATH.
+"""
 import sys
 import threading
 
@@ -31,12 +34,12 @@ def expect(code, call):
 
 
 def reason(error):
-    """What the node says beside the status."""
+    """Returns the error details from the call's trailing metadata."""
     return kv_pb2.Error.FromString(dict(error.trailing_metadata())["kvstore-error-bin"])
 
 
 def watching(key, on=channel, timeout=None):
-    """An open watch, whose requests end when the event is set."""
+    """Opens a watch, and returns its responses and an event that closes the request stream when set."""
     done = threading.Event()
 
     def requests():

@@ -7,7 +7,9 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.CrossRange;
 
-/// <summary>A transaction gives the same answer and leaves the same data however its keyspace is cut.</summary>
+/// <summary>
+/// A transaction returns the same result and leaves the same data regardless of how its keyspace is split.
+/// </summary>
 public sealed class CutTransactionModelTests
 {
     private static readonly string[] Keys = ["a", "c/1", "c/2", "g", "h/1", "m", "n", "p/1", "s", "t", "z"];
@@ -84,7 +86,7 @@ public sealed class CutTransactionModelTests
             }
             catch (TransactionRefusedException)
             {
-                // It names no key, or writes one twice.
+                // The transaction has no key, or writes a key twice.
                 continue;
             }
         }

@@ -11,7 +11,9 @@ using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
-/// <summary>What cluster version 4 carries through hand-offs, and what version 3 must keep leaving behind.</summary>
+/// <summary>
+/// Covers the range properties that hand-offs preserve at cluster version 4, and must still discard at version 3.
+/// </summary>
 public sealed class RangePropertiesTests : IDisposable
 {
     private readonly HandOffHarness _cluster = new(ClusterFeature.CompleteHandOffs.Version);

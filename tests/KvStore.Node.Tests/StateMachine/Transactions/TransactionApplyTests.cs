@@ -72,7 +72,7 @@ public sealed class TransactionApplyTests
     [InlineData("a/2", CompareRelation.Greater, true)]
     [InlineData("a/2", CompareRelation.NotEqual, true)]
     [InlineData("a/3", CompareRelation.Equal, false)]
-    [InlineData("a/3", CompareRelation.NotEqual, false)] // not there: no compare with a value holds
+    [InlineData("a/3", CompareRelation.NotEqual, false)] // A missing key fails every value comparison.
     public void Values_compare_by_bytes(string key, CompareRelation relation, bool holds)
     {
         using var group = WithRange(out _);

@@ -6,7 +6,8 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.StateMachine.Transactions;
 
 /// <summary>
-/// Random transactions do and answer what a map with one obvious interpreter does and answers, across crashes.
+/// Random transactions have the same effects and results as a simple reference interpreter on a map, even across
+/// crashes.
 /// </summary>
 public sealed class TransactionModelTests
 {

@@ -6,7 +6,9 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.Transactions;
 
-/// <summary>Bad transactions are refused before they are proposed, and again in apply, with the same words.</summary>
+/// <summary>
+/// Invalid transactions are refused with the same message before they are proposed and when they are applied.
+/// </summary>
 public sealed class TransactionRulesTests
 {
     public static TheoryData<string, Transaction> Duplicates() => new()

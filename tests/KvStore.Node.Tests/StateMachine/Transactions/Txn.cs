@@ -60,7 +60,9 @@ internal static class Txn
         return result.DescribeRefusal();
     }
 
-    /// <summary>Keys and values, or what else there is to say of the result.</summary>
+    /// <summary>
+    /// Formats an operation's result as text: its keys and values, its deletion count, or the branch that it took.
+    /// </summary>
     public static string Text(this TransactionResult result) => result.ResultCase switch
     {
         TransactionResult.ResultOneofCase.Get =>

@@ -46,7 +46,7 @@ public sealed class AgeingTests : IAsyncLifetime
             var (token, lease) = await SignInAndGrantAsync(_cluster.DialWithExpiringCertificate());
             var newest = await WriteAsync();
             for (var passed = TimeSpan.Zero; passed < Generation; passed += step) await StepAsync();
-            // The leader dates history by samples, so that it can need a few more steps.
+            // The leader dates history by sampling, so the compaction may need a few more clock steps.
             await Patiently.UntilAsync(async () =>
             {
                 if (await IsCompactedAsync(observer, oldest)) return true;
@@ -87,7 +87,9 @@ public sealed class AgeingTests : IAsyncLifetime
             (await new Lease.LeaseClient(channel).GrantAsync(grant)).Lease);
     }
 
-    /// <summary>Shows that a generation is long enough: what nobody renewed during it is refused.</summary>
+    /// <summary>
+    /// Verifies that a generation is long enough: anything that was not renewed during it is refused.
+    /// </summary>
     private async Task AssertExpiredAsync(GrpcChannel expiring, string token, ulong lease)
     {
         await Assert.ThrowsAsync<RpcException>(

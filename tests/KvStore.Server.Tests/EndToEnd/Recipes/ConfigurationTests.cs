@@ -5,7 +5,9 @@ using Microsoft.Extensions.Primitives;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>A configuration that follows the cluster, over restarts and without it.</summary>
+/// <summary>
+/// A configuration provider that tracks the cluster, across restarts and while the cluster is unavailable.
+/// </summary>
 [Collection(RecipeNode.Name)]
 public sealed class ConfigurationTests(SingleNode node)
 {
@@ -75,7 +77,7 @@ public sealed class ConfigurationTests(SingleNode node)
         Assert.Throws<KvInvalidArgumentException>(() => new ConfigurationBuilder().AddKvStore(client, "config"));
     }
 
-    /// <summary>Does something and waits for the reload that shows it.</summary>
+    /// <summary>Makes a change and waits for the reload that reflects it.</summary>
     private static async Task ChangedAsync(IConfigurationRoot configuration, Func<Task> change, Func<bool> isShown)
     {
         var shown = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

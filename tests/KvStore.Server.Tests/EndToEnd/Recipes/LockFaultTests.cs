@@ -3,7 +3,7 @@ using KvStore.Client.Elections;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>Locks and leadership of clients that go away, over restarts of the node.</summary>
+/// <summary>Locks and leadership when clients disappear and the node restarts.</summary>
 [Collection(RecipeNode.Name)]
 public sealed class LockFaultTests(SingleNode node)
 {

@@ -3,7 +3,7 @@ using KvStore.Client.Recipes;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>A limiter that two clients share, whose windows end and which outlasts a restart.</summary>
+/// <summary>A rate limiter that two clients share. Its windows expire, and its state survives a restart.</summary>
 [Collection(RecipeNode.Name)]
 public sealed class RateLimiterTests(SingleNode node)
 {

@@ -11,10 +11,10 @@ public sealed class RecipeNode : ICollectionFixture<SingleNode>
 
     public static readonly TimeSpan TimeLimit = Patiently.Limit;
 
-    /// <summary>Ends soon after its client has gone.</summary>
+    /// <summary>A lease with these options expires soon after its client is gone.</summary>
     public static readonly KvLockOptions Short = new() { TimeToLive = TimeSpan.FromSeconds(1) };
 
-    /// <summary>Outlasts every pause of a machine.</summary>
+    /// <summary>The TTL is longer than any stall of the test machine.</summary>
     public static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(3) };
 
     /// <summary>
@@ -28,7 +28,9 @@ public sealed class RecipeNode : ICollectionFixture<SingleNode>
         await node.InitializeAsync();
     }
 
-    /// <summary>As an operator could, or a cluster that was not reached for long.</summary>
+    /// <summary>
+    /// Revokes the lock's lease, which simulates an operator's action or an expiry during a long outage.
+    /// </summary>
     public static async Task RevokeAsync(KvClient client, string lockName) =>
         await client.Leases.RevokeAsync((await client.Locks.DescribeAsync(lockName)).Holder!.Lease);
 }

@@ -4,7 +4,7 @@ using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>A registry whose instances come, go, lose their leases and die.</summary>
+/// <summary>A registry whose instances register, deregister, lose their leases and crash.</summary>
 [Collection(RecipeNode.Name)]
 public sealed class ServiceRegistryTests(SingleNode node)
 {
@@ -101,7 +101,7 @@ public sealed class ServiceRegistryTests(SingleNode node)
         Assert.Throws<KvInvalidArgumentException>(() => new KvServiceRegistry(client, "no-slash"));
     }
 
-    /// <summary>A watch of a service that is read on until a set is as wanted.</summary>
+    /// <summary>Reads a watch of a service until the set of instances meets a condition.</summary>
     private sealed class Watched(KvServiceRegistry registry, string service) : IAsyncDisposable
     {
         private readonly CancellationTokenSource _timeLimit = new(RecipeNode.TimeLimit);

@@ -42,7 +42,8 @@ public sealed class UniqueIdTests(SingleNode node)
         clock.Advance(RecipeNode.LongRenewedAfter);
         var second = await b.NextAsync();
         Assert.True(KvUniqueIds.TimeOf(second) - KvUniqueIds.TimeOf(first) >= TimeSpan.FromSeconds(9));
-        // The first generator has a reserved time left and no number: it gives nothing before it has one again.
+        // The first generator has lost its worker number. Once its reserved time is used up, it issues no ids until it
+        // has a number again.
         await Assert.ThrowsAsync<KvResourceExhaustedException>(
             async () => { while (true) Assert.InRange(await a.NextAsync(), first + 1, second - 1); });
         await b.DisposeAsync();

@@ -123,7 +123,7 @@ public sealed class WorkQueueTests(SingleNode node)
         }
         await workers.WaitAsync(RecipeNode.TimeLimit);
         var effects = await observer.ScanAsync(KvRange.Prefix("queue/faults/done/")).ToListAsync();
-        // A second one of the same job would have written the key again.
+        // A second completion of the same job would have written the key again.
         Assert.Equal(Enumerable.Repeat(1ul, jobs), effects.Select(effect => effect.Version));
         Assert.Equal(Enumerable.Range(0, jobs).Select(i => $"job {i}"), effects.Select(effect => effect.ValueText));
 
@@ -135,7 +135,8 @@ public sealed class WorkQueueTests(SingleNode node)
                 {
                     if (await queue.CountAsync() == 0) return;
                     await using var client = await node.ConnectAsync();
-                    // Not disposed: how it ends is the worker's fate.
+                    // The job is not disposed, because the simulated fault decides whether it is completed or
+                    // abandoned.
                     var job =
                         await new KvWorkQueue(client, "faults").TakeAsync(
                             RecipeNode.Short with { Wait = RecipeNode.Short.TimeToLive });
@@ -148,7 +149,7 @@ public sealed class WorkQueueTests(SingleNode node)
                     || e is KvFencedException or KvLockNotFoundException or KvNotFoundException
                         or KvLeaseNotFoundException)
                 {
-                    // Another turn, with another client.
+                    // The worker tries again with a new client.
                     continue;
                 }
             }

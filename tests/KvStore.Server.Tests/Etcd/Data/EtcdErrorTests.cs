@@ -141,7 +141,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
             var error = await Assert.ThrowsAsync<RpcException>(
                 () => new KV.KVClient(channel).PutAsync(new PutRequest { Key = Bytes("a") }).ResponseAsync);
             disk.GoOn();
-            // On a machine that stalls, the leader may give up on its disk before the write arrives.
+            // If the machine stalls, the leader may step down because of its stalled disk before the write arrives.
             var isUnknown = Requests.Errors.Of(error)!.OutcomeUnknown;
             Assert.Equal(StatusCode.Unavailable, error.StatusCode);
             if (isUnknown) Assert.Equal("etcdserver: request timed out", error.Status.Detail);
