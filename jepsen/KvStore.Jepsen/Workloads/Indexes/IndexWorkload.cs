@@ -15,7 +15,7 @@ namespace KvStore.Jepsen.Workloads.Indexes;
 /// </summary>
 internal sealed class IndexWorkload : IWorkload
 {
-    private const string People = "i/people/", Claims = "r/claims/";
+    private const string People = "i/people/", Claims = "r/claims/", SetUp = "set-up-indexes";
     private const string FirstOfPair = People + "a", SecondOfPair = People + "z";
     private const int Records = 10, IndexClusterVersion = 6;
 
@@ -46,7 +46,7 @@ internal sealed class IndexWorkload : IWorkload
         var random = actor.Random;
         await ((_isSetUp, actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
         {
-            (false, true, _) => actor.ReadAsync(People, "set-up-indexes", SetUpAsync),
+            (false, true, _) => actor.ReadAsync(People, SetUp, SetUpAsync),
             (true, true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
             (true, true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
             (true, false, < 3) => ClaimAsync(actor),
@@ -59,8 +59,11 @@ internal sealed class IndexWorkload : IWorkload
     /// <summary>The cluster has been healed, so a failed call ends the run with its exception.</summary>
     public async Task<bool> FinishAsync(RecordingClient actor)
     {
+        // An upgrade may end so late that the clients have not used an index yet.
+        if (!await FinalReads.RepeatAsync(() => actor.ReadAsync(People, SetUp, SetUpAsync))
+            || !await FinalReads.RepeatAsync(() => ClaimAsync(actor)))
+            return false;
         var client = _site.Client.Current;
-        await SetUpAsync(client);
         foreach (var index in Ordinary) await BuildAsync(client, index.On(People));
         var copies = await client.ScanAsync(KvRange.All, new KvScanOptions { Content = KvScanContent.KeysOnly })
             .Select(entry => entry.KeyText).Where(key => key.EndsWith(FirstOfPair, StringComparison.Ordinal))

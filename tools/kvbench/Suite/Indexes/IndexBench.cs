@@ -20,22 +20,49 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
     /// <summary>Numbers the records that the measurements insert.</summary>
     private long _inserted;
 
+    /// <summary>The clusters, which the first row that needs them starts, and which the later rows share.</summary>
+    private LocalCluster? _cluster;
+    private PostgresCluster? _postgres;
+    private bool _isFilled;
+
     /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public Task RunAsync(TextWriter output)
+    public async Task RunAsync(TextWriter output)
     {
         var version = PostgresCluster.WantedVersion(_options);
         var heading = $"Indexes: three nodes, {Environment.ProcessorCount} cores, "
             + (version is null ? "no PostgreSQL" : $"{version} with a synchronous standby")
             + $"; {_options.Callers[0]} callers, 1 KB documents with a unique and an ordinary index; medians of "
             + $"{indexes.Rounds} rounds of {indexes.Seconds} s.";
-        return new TargetTable(heading, []) { HasEtcdColumn = true, PeerName = "PostgreSQL" }.MeasureAsync(indexes.Rows,
-            row => row switch
+        var table = new TargetTable(heading, []) { HasEtcdColumn = true, PeerName = "PostgreSQL" };
+        try
+        {
+            await table.MeasureAsync(indexes.Rows, row => row switch
             {
                 IndexRow.Commands => CountCommandsAsync(),
-                IndexRow.Puts => Task.FromResult(
-                    CheckoutComparison.AgainstTarget(workspace, indexes.Pairs, PutRatioMax, ["put"], IndexOtherKeys)),
+                IndexRow.Puts => Task.FromResult(ComparePuts()),
                 _ => MeasureAsync(row, withPostgres: version is not null),
             }, output, workspace.Interrupted);
+        }
+        finally
+        {
+            StopClusters();
+        }
+    }
+
+    private LocalCluster StartCluster() =>
+        _cluster ??= LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
+
+    private void StopClusters()
+    {
+        using var cluster = _cluster;
+        using var postgres = _postgres;
+        (_cluster, _postgres) = (null, null);
+    }
+
+    private List<TargetResult> ComparePuts()
+    {
+        StopClusters();
+        return CheckoutComparison.AgainstTarget(workspace, indexes.Pairs, PutRatioMax, ["put"], IndexOtherKeys);
     }
 
     /// <summary>Gives each range an index on a prefix that contains none of the measured keys.</summary>
@@ -48,7 +75,7 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
     /// <summary>Uses one caller, because a log entry would otherwise hold the commands of many.</summary>
     private async Task<List<TargetResult>> CountCommandsAsync()
     {
-        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
+        var cluster = StartCluster();
         await using var client = await cluster.ConnectAsync();
         await client.Keyspaces.CreateAsync("by-prefix", new() { Sharding = KvSharding.ByPrefix });
         await client.Keyspaces.CreateAsync("anywhere", new() { Sharding = KvSharding.Anywhere });
@@ -74,20 +101,13 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
 
     private async Task<List<TargetResult>> MeasureAsync(IndexRow row, bool withPostgres)
     {
-        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
-        using var postgres = withPostgres ? PostgresCluster.Start(workspace, standbys: 1) : null;
+        var cluster = StartCluster();
+        if (withPostgres) _postgres ??= PostgresCluster.Start(workspace, standbys: 1);
         await using var client = await cluster.ConnectAsync();
         using var http = new HttpStore();
-        using var theirs = postgres is null ? null : new PostgresUserTable(postgres);
+        using var theirs = _postgres is null ? null : new PostgresUserTable(_postgres);
         var ours = new KvUserTable(cluster, client.Keyspace("default"));
-        await ours.CreateAsync();
-        await FillAsync(ours);
-        if (theirs is not null)
-        {
-            await theirs.CreateAsync();
-            await FillAsync(theirs);
-            await theirs.AnalyzeAsync();
-        }
+        if (!_isFilled) await FillAsync(ours, theirs);
 
         List<Load> loads = [LoadOn(ours)];
         if (row == IndexRow.Inserts) loads.Add(new(cluster, () => ours.InsertByHandAsync(NewUser())));
@@ -127,6 +147,17 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
             load.Rounds.Zip(baseline.Rounds, (first, second) => first.ServerMicroseconds / second.ServerMicroseconds));
         return new($"server CPU time of {name}", $"{Throughput.Median(load.Rounds).ServerMicroseconds:N1} µs, "
             + $"{ratio:N2} times that of {baselineName}", null, $"at most {ratioMax} times", ratio <= ratioMax);
+    }
+
+    private async Task FillAsync(KvUserTable ours, PostgresUserTable? theirs)
+    {
+        _isFilled = true;
+        await ours.CreateAsync();
+        await FillAsync(ours);
+        if (theirs is null) return;
+        await theirs.CreateAsync();
+        await FillAsync(theirs);
+        await theirs.AnalyzeAsync();
     }
 
     private Task FillAsync(IUserTable table) => Parallel.ForAsync(0, _records,
