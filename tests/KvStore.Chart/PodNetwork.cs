@@ -34,8 +34,8 @@ internal sealed class PodNetwork(string home)
                 run(ProxyAsync(new IPEndPoint(IPAddress.Parse(address), (int)port["port"]!), (int)port["targetPort"]!,
                     () => pods().Where(pod => pod.IsReady && pod.Matches(selector))));
         }
-        var host = $"{name}.{service.Text("metadata/namespace")}.svc";
-        await File.AppendAllTextAsync($"{home}/hosts", $"{address} {host}.cluster.local {host}\n");
+        // Names under cluster.local do not resolve, as in a cluster with another domain.
+        await File.AppendAllTextAsync($"{home}/hosts", $"{address} {name}.{service.Text("metadata/namespace")}.svc\n");
     }
 
     private async Task<string> CreateAsync(string pod)

@@ -17,9 +17,6 @@ internal static class ServiceAccountCheck
         await using var app = await ConnectAsync($"default {Audience} --namespace shop");
         await app.PutAsync("app/account", "signed in");
         Check.Equal("kubernetes:system:serviceaccount:shop:default", (await app.Users.WhoAmIAsync())?.Name, "the user");
-        foreach (var node in (await app.Cluster.MapAsync()).Nodes)
-            Check.That(node.ClientAddress.Contains(".svc.cluster.local:", StringComparison.Ordinal),
-                $"A Windows pod cannot resolve {node.ClientAddress}.");
         await RefusedAsync("default --namespace shop", KvErrorReason.TokenAudience);
         await RefusedAsync($"default {Audience} --namespace kvstore", KvErrorReason.UnknownUser);
 

@@ -56,11 +56,13 @@ internal static class ValueChecks
               dependencies: [{ name: kvstore, version: "*", condition: kvstore.enabled }] }' >"$parent/Chart.yaml"
             helm template shop "$parent" --api-versions security.openshift.io/v1 --set kvstore.enabled=true \
               --set 'kvstore.fullnameOverride=kv,kvstore.tolerations[0].key=taint,kvstore.monitoring.alerts=true' \
-              --set kvstore.resources.requests.cpu=2500m
+              --set kvstore.resources.requests.cpu=2500m,kvstore.qualifiedAddresses=true
             """);
         Check.Equal((7, 7, 0), (Count(" containers:"), Count("\"taint\""), Count("runAsUser")),
             "the pods, those with the toleration, and those with a fixed user");
         Check.Equal(3, Count("DOTNET_PROCESSOR_COUNT, value: \"3\""), "the nodes whose threads follow the request");
+        Check.Equal((3, 3), (Count(".svc.cluster.local:7101"), Count("--qualified-addresses")),
+            "the nodes and the jobs with qualified addresses");
         Check.Equal(0, Count("shop"), "the names that can collide with those of the parent");
 
         int Count(string text) => objects.Split(text).Length - 1;

@@ -61,8 +61,10 @@ podSecurityContext: {}
 # How long a stopping node keeps serving, so that the client service stops sending connections to it first.
 shutdownDelaySeconds: 5
 
-# The nodes advertise addresses in this domain, so it must be that of the Kubernetes cluster.
 clusterDomain: cluster.local
+# Makes the nodes advertise client addresses that end with clusterDomain, which must then be correct. Windows pods
+# resolve only such names. Switch it off again before you roll back to a chart that lacks this value.
+qualifiedAddresses: false
 
 serviceAccounts:
   # The namespaces, which must exist, whose applications authenticate with the tokens of their service accounts. Each

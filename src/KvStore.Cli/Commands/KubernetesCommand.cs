@@ -194,13 +194,18 @@ internal static class KubernetesCommand
             DefaultValueFactory = _ => "cluster.local",
         };
         command.Add(domain);
+        var qualified = new Option<bool>("--qualified-addresses")
+        {
+            Description = "The nodes' client addresses end with the cluster domain",
+        };
+        command.Add(qualified);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             context.Console.ReportsProgress = true;
             using var api = KubernetesApi.InPod(context.Console);
             var release = new HelmRelease(parsed.GetValue(name)!, KubernetesApi.OwnNamespace())
             {
-                ClusterDomain = parsed.GetValue(domain)!,
+                ClusterDomain = parsed.GetValue(domain)!, QualifiesAddresses = parsed.GetValue(qualified),
             };
             await work(parsed, api, release, context, token);
             return ExitCode.Ok;

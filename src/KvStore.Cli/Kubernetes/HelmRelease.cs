@@ -14,6 +14,12 @@ internal sealed record HelmRelease(string Name, string Namespace)
 
     public string ClusterDomain { get; init; } = "cluster.local";
 
+    /// <summary>
+    /// Whether client addresses end with <see cref="ClusterDomain"/>, which Windows pods need. This is optional,
+    /// because a release works with a wrong domain as long as no address contains it.
+    /// </summary>
+    public bool QualifiesAddresses { get; init; }
+
     /// <summary>Overrides the addresses of the nodes' services in tests.</summary>
     public Func<int, (string Client, string Peer)>? Addresses { get; init; }
 
@@ -49,9 +55,8 @@ internal sealed record HelmRelease(string Name, string Namespace)
 
     public string VolumeClaim(int ordinal) => $"data-{Pod(ordinal)}";
 
-    /// <summary>The client address is fully qualified, because Windows pods cannot resolve a partial name.</summary>
-    public (string Client, string Peer) AddressesOf(int ordinal) =>
-        Addresses?.Invoke(ordinal) ?? ($"{HostOf(ordinal)}.{ClusterDomain}:7101", $"{HostOf(ordinal)}:7201");
+    public (string Client, string Peer) AddressesOf(int ordinal) => Addresses?.Invoke(ordinal)
+        ?? ($"{HostOf(ordinal)}{(QualifiesAddresses ? $".{ClusterDomain}" : "")}:7101", $"{HostOf(ordinal)}:7201");
 
     public PodCertificate NodeCertificate(int ordinal, ulong id) =>
         new($"{Node(ordinal)}-tls", PodCertificate.NodeRole, $"{id}",

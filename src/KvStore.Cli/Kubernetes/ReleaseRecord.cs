@@ -108,7 +108,7 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
 
     /// <summary>
     /// Makes the initial members' client addresses equal to those that their pods advertise, because a node otherwise
-    /// does not recognize its own entry. The addresses differ after an upgrade from 0.5.0 or a new cluster domain.
+    /// does not recognize its own entry. The addresses change with <see cref="HelmRelease.QualifiesAddresses"/>.
     /// </summary>
     private async Task UpdateClientAddressesAsync(CancellationToken cancellationToken)
     {

@@ -30,10 +30,9 @@ public sealed class PrepareTests : IDisposable
     [Fact]
     public async Task The_initial_members_follow_the_client_addresses_that_their_pods_advertise()
     {
-        var current = _kubernetes.Release;
-        _kubernetes.Release = current with { Addresses = n => ($"kv-{n}.shop.svc:7101", $"kv-{n}.shop.svc:7201") };
         await _kubernetes.PrepareAsync(3);
-        _kubernetes.Release = current;
+        Assert.Equal("kv-2.shop.svc:7101", _kubernetes.Secret("kv-cluster")["KVSTORE_Founders__1__ClientAddress"]);
+        _kubernetes.Release = Release with { QualifiesAddresses = true };
         await _kubernetes.PrepareAsync(3);
         var record = _kubernetes.Secret("kv-cluster");
         Assert.Equal(("kv-2.shop.svc.cluster.local:7101", "kv-2.shop.svc:7201"),

@@ -78,9 +78,20 @@ securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true
 - { name: KVCTL_KEY, value: /tls/tls.key }
 {{- end }}
 
+{{/* The release and the options of all jobs, as items of a flow sequence. */}}
+{{- define "kvstore.releaseOptions" -}}
+{{ include "kvstore.name" . | quote }}, --cluster-domain, {{ quote .Values.clusterDomain }}
+{{- if .Values.qualifiedAddresses }}, --qualified-addresses{{ end }}
+{{- end }}
+
+{{/* The end of the host names that clients dial, after ".svc". */}}
+{{- define "kvstore.clientDomain" -}}
+{{ if .Values.qualifiedAddresses }}.{{ .Values.clusterDomain }}{{ end }}
+{{- end }}
+
 {{/* The release and the options of the jobs that issue certificates, as items of a flow sequence. */}}
 {{- define "kvstore.certificateOptions" -}}
-{{ include "kvstore.name" . | quote }}, --cluster-domain, {{ quote .Values.clusterDomain }}
+{{ include "kvstore.releaseOptions" . }}
 {{- range .Values.tls.clients }}, --client, {{ quote . }}{{ end }}
 {{- with .Values.tls.certManager }}
 {{- if .enabled }}, --issuer, {{ .issuerRef.group }}/{{ .issuerRef.kind }}/{{ .issuerRef.name }}{{ end }}

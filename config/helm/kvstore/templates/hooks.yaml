@@ -6,7 +6,7 @@
 {{- $deleted := dict "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $around := merge (dict "helm.sh/hook" (print $before "," $after) "helm.sh/hook-weight" "-1") $deleted | toJson }}
 {{- $prepare := printf "prepare, %s, --replicas, \"%d\", --storage-size, %s" (include "kvstore.certificateOptions" .) (int .Values.replicas) .Values.storage.size }}
-{{- $roll := printf "roll, %q, --cluster-domain, %q" $name .Values.clusterDomain }}
+{{- $roll := print "roll, " (include "kvstore.releaseOptions" .) }}
 {{- if (.Values.serviceAccounts).namespaces }}{{ $roll = print $roll ", --trust-service-accounts" }}{{ end }}
 {{- /* A scale-down removes nodes that these values no longer count, so the role names all 99 possible nodes. */}}
 {{- $sets := list }}{{ $pods := list }}{{ $claims := list }}{{ $nodeSecrets := list }}

@@ -76,8 +76,7 @@ spec:
             - name: KVSTORE_NodeId
               valueFrom: { secretKeyRef: { name: {{ $name }}-cluster, key: NODE_ID_{{ $ordinal }} } }
             - { name: KVSTORE_CONFIG, value: /config/location.json }
-            # A Windows pod resolves only fully qualified names.
-            - { name: KVSTORE_ClientAddress, value: "{{ $host }}.{{ $.Values.clusterDomain }}:7101" }
+            - { name: KVSTORE_ClientAddress, value: "{{ $host }}{{ include "kvstore.clientDomain" $ }}:7101" }
             - { name: KVSTORE_PeerAddress, value: "{{ $host }}:7201" }
             - { name: KVSTORE_HttpAddress, value: "{{ $host }}:7301" }
             - { name: KVSTORE_ReplaceLostNode, value: "true" }
