@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
@@ -52,6 +53,13 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
             return e.Message;
         }
     }
+
+    /// <summary>
+    /// Whether revoking the key may cut off the node. A node that presented no key may only have been slow, so it is
+    /// assumed to use any key that was issued to it.
+    /// </summary>
+    public static bool MayUse(NodeId id, string? presentedKey, RevocationRecord key) => presentedKey is null
+        ? key.IsNode && key.Name == id.Value.ToString(CultureInfo.InvariantCulture) : key.KeyHash == presentedKey;
 
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
     public Task AddAsync(IReadOnlyList<RevocationRecord> keys, ServerCallContext context) =>
@@ -114,7 +122,7 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
             ? tls!.OwnKeyHash
             : await tls!.ProbeKeyHashAsync(each.Id, ClientAddresses.Find(node, each, authority: null), timeout)
                 .ConfigureAwait(false)))).ConfigureAwait(false);
-        var lost = presented.Where(each => added.Exists(key => key.KeyHash == each.Key)).Select(each => each.Id)
+        var lost = presented.Where(each => added.Exists(key => MayUse(each.Id, each.Key, key))).Select(each => each.Id)
             .ToHashSet();
         var left = presented.Where(each => each.Key is not null && !users.IsRevoked(each.Key)).Select(each => each.Id)
             .Except(lost).ToHashSet();
@@ -124,9 +132,9 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
                 List<NodeId> voters =
                     [.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Node)];
                 if (voters.Exists(lost.Contains) && voters.Count(left.Contains) <= voters.Count / 2)
-                    throw UserRules.Impossible($"node {voters.Find(lost.Contains)} still uses this key, and group "
-                        + $"{group.Id} would lose its quorum without that node; first give the node a new certificate, "
-                        + "or start the nodes that are down");
+                    throw UserRules.Impossible($"node {voters.Find(lost.Contains)} still uses this key or did not "
+                        + $"respond, and group {group.Id} would have no quorum without that node; first give the node "
+                        + "a new certificate, or start the nodes that are down");
             }
     }
 }

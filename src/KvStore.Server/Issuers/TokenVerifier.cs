@@ -27,7 +27,7 @@ internal static class TokenVerifier
     public static async Task<Verification> VerifyAsync(string text, UserTable users, DateTimeOffset now)
     {
         if (text.Length > LengthMax) return new(null, TokenErrors.TooLarge);
-        if (Parse(text) is not var (jwt, claims)) return new(null, TokenErrors.Malformed("is not a valid signed JWT"));
+        if (Parse(text) is not { } jwt) return new(null, TokenErrors.Malformed("is not a valid signed JWT"));
         if (jwt.EncodedSignature.Length == 0 || jwt.Alg.Equals("none", StringComparison.OrdinalIgnoreCase))
             return new(null, TokenErrors.Unsigned);
         if (!SigningKeys.Algorithms.Contains(jwt.Alg))
@@ -35,32 +35,36 @@ internal static class TokenVerifier
         if (users.State.Issuers.FirstOrDefault(each => each.Url == jwt.Issuer) is not { } issuer)
             return new(null, TokenErrors.UntrustedIssuer(jwt.Issuer));
 
-        if (!claims["exp"].Any()) return Refused(TokenErrors.Malformed("lacks the claim 'exp'"));
+        if (jwt.ValidTo == DateTime.MinValue) return Refused(TokenErrors.Malformed("lacks the claim 'exp'"));
         if (jwt.ValidTo <= now.UtcDateTime) return Refused(TokenErrors.Expired);
         if (jwt.ValidFrom > now.UtcDateTime + ClockSkewMax) return Refused(TokenErrors.NotValidYet);
-        if (claims[issuer.NameClaim].ToList() is not [{ Length: > 0 and <= SubjectLengthMax } subject]
-            || subject.Any(char.IsControl))
-            return Refused(TokenErrors.Malformed(
-                $"needs the claim '{issuer.NameClaim}' with one name of at most {SubjectLengthMax} characters"));
 
         var refusal = TokenErrors.UnknownKey;
         foreach (var key in issuer.Keys.Where(key => jwt.Kid.Length == 0 || key.Kid.Length == 0 || key.Kid == jwt.Kid))
         {
-            if (await RefusalAsync(jwt, issuer, key).ConfigureAwait(false) is not { } wrong)
-                return new(new(issuer, key, subject, claims)
-                {
-                    Text = text, ExpiresAt = new DateTimeOffset(jwt.ValidTo.Ticks, TimeSpan.Zero),
-                }, null, issuer);
+            if (await RefusalAsync(jwt, issuer, key).ConfigureAwait(false) is not { } wrong) return SignedBy(key);
             refusal = wrong;
             if (refusal.Reason == NodeErrorReason.TokenAudience) break;
         }
         return Refused(refusal);
 
         Verification Refused(NodeError error) => new(null, error, issuer);
+
+        // The claims are read only after the signature, because their paths can be 1,000 times the size of the token.
+        Verification SignedBy(SigningKeyRecord key)
+        {
+            if (ClaimsOf(jwt) is not { } claims) return Refused(TokenErrors.Malformed("has claims that are not JSON"));
+            if (claims[issuer.NameClaim].ToList() is not [{ Length: > 0 and <= SubjectLengthMax } subject]
+                || subject.Any(char.IsControl))
+                return Refused(TokenErrors.Malformed(
+                    $"needs the claim '{issuer.NameClaim}' with one name of at most {SubjectLengthMax} characters"));
+            var expiry = new DateTimeOffset(jwt.ValidTo.Ticks, TimeSpan.Zero);
+            return new(new(issuer, key, subject, claims) { Text = text, ExpiresAt = expiry }, null, issuer);
+        }
     }
 
     /// <summary>Returns null if the text is malformed or encrypted, or if a standard claim has a wrong type.</summary>
-    private static (JsonWebToken Jwt, TokenClaims Claims)? Parse(string text)
+    private static JsonWebToken? Parse(string text)
     {
         try
         {
@@ -68,11 +72,23 @@ internal static class TokenVerifier
             if (jwt.IsEncrypted) return null;
             // The library converts these members on first use, so read them where a failure is caught.
             _ = (jwt.Alg, jwt.Kid, jwt.Issuer, jwt.ValidFrom, jwt.ValidTo);
-            using var payload = JsonDocument.Parse(Base64UrlEncoder.DecodeBytes(jwt.EncodedPayload));
-            return (jwt, new TokenClaims(payload.RootElement));
+            return jwt;
         }
         catch (Exception e) when (e is ArgumentException or FormatException or JsonException or OverflowException
             or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    private static TokenClaims? ClaimsOf(JsonWebToken jwt)
+    {
+        try
+        {
+            using var payload = JsonDocument.Parse(Base64UrlEncoder.DecodeBytes(jwt.EncodedPayload));
+            return new TokenClaims(payload.RootElement);
+        }
+        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {
             return null;
         }

@@ -12,6 +12,10 @@ namespace KvStore.Server.RateLimits;
 /// </summary>
 internal sealed class UserRateLimiter(ITimeSource time)
 {
+    public const int LabelsMax = 200;
+    /// <summary>All usage is forgotten at this number of buckets, because identities of issuers come and go.</summary>
+    public const int BucketsMax = 50_000;
+
     private readonly ConcurrentDictionary<string, long> _refusals = new(StringComparer.Ordinal);
     /// <summary>The current limits, or null if no user is limited.</summary>
     private volatile RateLimitTable? _table;
@@ -62,9 +66,14 @@ internal sealed class UserRateLimiter(ITimeSource time)
 
     private NodeError? Counted(Caller caller, NodeError? refusal)
     {
-        if (refusal is not null) _refusals.AddOrUpdate(BucketName(caller), 1, static (_, count) => count + 1);
+        if (refusal is not null) _refusals.AddOrUpdate(LabelOf(caller), 1, static (_, count) => count + 1);
         return refusal;
     }
+
+    /// <summary>An issuer can create any number of identities, so they share a label once there are many.</summary>
+    private string LabelOf(Caller caller) =>
+        caller.Token is { } token && !_refusals.ContainsKey(caller.Name) && _refusals.Count >= LabelsMax
+            ? $"{token.Issuer}:*" : BucketName(caller);
 
     private UserTokenBucket? BucketOf(Caller caller) =>
         !caller.IsForwarded
@@ -84,12 +93,16 @@ internal sealed class UserRateLimiter(ITimeSource time)
         /// Holds only authorized users, so unauthenticated callers cannot make it grow. A null value means no limit.
         /// </summary>
         private readonly ConcurrentDictionary<string, UserTokenBucket?> _buckets = new(StringComparer.Ordinal);
+        private int _created;
 
         public UserTokenBucket? BucketOf(string user) =>
             _buckets.GetOrAdd(user, static (name, table) => table.Create(name), this);
 
-        private UserTokenBucket? Create(string user) =>
-            overrides.GetValueOrDefault(user, defaultLimit) is { IsUnlimited: false } limit
+        private UserTokenBucket? Create(string user)
+        {
+            if (Interlocked.Increment(ref _created) % BucketsMax == 0) _buckets.Clear();
+            return overrides.GetValueOrDefault(user, defaultLimit) is { IsUnlimited: false } limit
                 ? new UserTokenBucket(user, limit, time) : null;
+        }
     }
 }

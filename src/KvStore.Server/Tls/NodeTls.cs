@@ -148,8 +148,8 @@ internal sealed class NodeTls : IDisposable
 
     /// <summary>Returns the TLS settings for connecting to a node of this cluster whose id is not known.</summary>
     public ClientTls ClientToAny() => new(_source, certificate =>
-        CertificateIdentity.Of(certificate) is { Role: CertificateIdentity.NodeRole } named ? RefuseCluster(named)
-            : "its certificate is not a node certificate");
+        CertificateIdentity.Of(certificate) is { Role: CertificateIdentity.NodeRole } named
+            ? RefuseCluster(named) ?? Revoked.Refusal(certificate) : "its certificate is not a node certificate");
 
     /// <summary>Returns why a certificate from a trusted CA does not belong to the node, or null if it does.</summary>
     public string? RefuseNode(X509Certificate2 certificate, NodeId node)

@@ -58,6 +58,19 @@ public sealed class TokenVerifierTests
         }
     }
 
+    [Fact]
+    public async Task The_claims_of_an_unverified_token_are_not_expanded()
+    {
+        var members = string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"{i}\":0"));
+        var claims = $"{{\"{new string('n', 6000)}\":{{{members}}}}}";
+        var text = Issuer.Sign("ann", claims, """{"kid":"two"}""");
+        Assert.Equal(NodeErrorReason.TokenKeyUnknown, await ReasonOfAsync(text));
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var repeated = ReasonOfAsync(text);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
+        await repeated;
+    }
+
     [Theory]
     [InlineData("sub", "ann", true)]
     [InlineData("sub", "an", false)]
@@ -116,6 +129,22 @@ public sealed class TokenVerifierTests
         limiter.Change(new KvStoreServerOptions { SharesOfUsers = "sso:ann=1/0" });
         limiter.Admit(caller, request);
         Assert.Equal(NodeErrorCode.ResourceExhausted, limiter.Admit(caller, request)?.Code);
+    }
+
+    [Fact]
+    public async Task Ever_new_identities_fill_neither_the_metrics_nor_the_rate_limits()
+    {
+        var caller = Caller.Of((await TokenVerifier.VerifyAsync(Issuer.Sign("ann"), Users, default)).Token!, "");
+        var request = new AccessRequest("put", Scope.Keys) { Operations = 1_000_000 };
+        var limiter = new UserRateLimiter(new BootTimeSource());
+        limiter.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1 });
+        for (var i = 0; i < 2 * UserRateLimiter.LabelsMax; i++)
+            for (var call = 0; call < 2; call++) limiter.Admit(Identity(i), request);
+        Assert.Equal(UserRateLimiter.LabelsMax + 1, limiter.MeasureRefusals().Count());
+        for (var i = 0; i < UserRateLimiter.BucketsMax; i++) limiter.ChargeResponse(Identity(i), 0);
+        Assert.Null(limiter.Check(Identity(0)));
+
+        Caller Identity(int number) => caller with { Name = $"sso:{number}" };
     }
 
     private static UserTable TableOf(string claim, string value) =>

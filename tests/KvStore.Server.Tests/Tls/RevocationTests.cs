@@ -4,6 +4,7 @@ using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
+using KvStore.Server.Accounts;
 using KvStore.Server.Tests.Access;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Http;
@@ -45,6 +46,14 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
         // This change needs both nodes, whose links have been closed and opened again.
         await nodes.Sdk.Roles.AddAsync("afterwards");
     }
+
+    [Theory]
+    [InlineData(2, null, true)]
+    [InlineData(2, "renewed", false)]
+    [InlineData(3, null, false)]
+    public void A_node_that_does_not_respond_is_assumed_to_use_its_key(ulong node, string? presented, bool uses) =>
+        Assert.Equal(uses,
+            CertificateRevocations.MayUse(new(node), presented, new() { KeyHash = "old", Name = "2", IsNode = true }));
 
     [Fact]
     public async Task The_last_administrator_and_the_authority_cannot_be_revoked()
