@@ -20,6 +20,10 @@ namespace KvStore.Node.HandOffs;
 /// <item>Both groups apply the outcome, and the meta group ends the hand-off.</item>
 /// </list>
 /// From Close to Finish, each step is sent as soon as the previous one is answered.
+/// <para>
+/// After an abort the source finishes first, so that an unresponsive target cannot prolong the pause. A range is not
+/// closed while the meta group has no known leader.
+/// </para>
 /// </remarks>
 internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOffServices services)
 {

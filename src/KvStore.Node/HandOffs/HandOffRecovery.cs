@@ -13,6 +13,14 @@ namespace KvStore.Node.HandOffs;
 /// <remarks>
 /// A data group that has lost steps applies the outcomes that the map still lists. If the meta group has lost a Commit,
 /// the outcome is inferred from the data groups, because only a committed hand-off creates a range with a higher epoch.
+/// <para>
+/// A hand-off that the map has forgotten is decided by the same evidence. Unrelated groups have 2 s to answer.
+/// </para>
+/// <para>
+/// A replica checkpoints after each hand-off, so that it can report its ranges to a recovery without a quorum. If the
+/// target has lost staged records of a committed hand-off, the source copies the range again. A recovered target may
+/// have lost Finish and later writes, so it opens the range above its revision floor and without history.
+/// </para>
 /// </remarks>
 internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices services)
 {

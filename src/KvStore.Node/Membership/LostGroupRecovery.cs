@@ -15,6 +15,10 @@ namespace KvStore.Node.Membership;
 /// The group must exist again, because lease ids, commit records and range moves refer to it, and because the other
 /// groups wait for it when they reconcile after a recovery. This class uses only commands of cluster version 3, because
 /// a cluster cannot be upgraded while one of its nodes is lost.
+/// <para>
+/// The replica's first entries recreate the group's abandoned ranges above the lost revisions. A range that is still
+/// arriving is left to its hand-off, whose source may have the keys.
+/// </para>
 /// </remarks>
 internal static class LostGroupRecovery
 {

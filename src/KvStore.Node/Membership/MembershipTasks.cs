@@ -14,6 +14,14 @@ namespace KvStore.Node.Membership;
 /// members to the map (docs/internals/membership.md). It has no essential state of its own: any leader derives the next
 /// step from the configuration and the map.
 /// </summary>
+/// <remarks>
+/// After a move is cancelled, a leader with an older map may add the replica again, or even finish the move. That is
+/// safe. Replica ids only increase, and the map stores the greatest. A member up to that id which no pending move names
+/// cannot come from a newer leader. Such a learner is removed, and such a voter stays and is reported. A member whose
+/// node neither the map nor the leader knows is removed, unless it sends a message within an election timeout. If the
+/// old move has removed a replica that a later move would keep, the report cancels the later move. A removed replica
+/// never returns.
+/// </remarks>
 internal sealed class MembershipTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
     GroupCalls calls)
 {

@@ -11,6 +11,9 @@ namespace KvStore.Node.Memory;
 /// monitor forces a collection when usage exceeds the next level's threshold by a margin. That margin prevents
 /// back-to-back collections when the live data is just below the threshold. The record cache never raises the level:
 /// its memory counts as free, and each sample shrinks it to the room that the other uses leave.
+/// <para>
+/// A checkpoint that finds no memory despite the reserve keeps the log and is tried again.
+/// </para>
 /// </remarks>
 internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
     Func<List<MemoryUse>> estimate, Func<long> spareBytes, ITimeSource time, NodeFailure failure, ILogger logger)

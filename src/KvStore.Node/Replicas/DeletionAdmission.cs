@@ -13,6 +13,10 @@ namespace KvStore.Node.Replicas;
 /// because a deleted key and its tombstone are kept until compaction, and one small log entry can delete keys much
 /// faster than a replica frees them. A long key in a paged index counts as several keys. Thread-safe.
 /// </summary>
+/// <remarks>
+/// A deletion needs twice the memory if it returns the keys or overlaps an earlier write of its transaction. Concurrent
+/// deletions in one group share the free memory. Across ranges, only the first range is checked.
+/// </remarks>
 internal sealed class DeletionAdmission
 {
     /// <summary>The value that a node reports if it does not limit deletions.</summary>

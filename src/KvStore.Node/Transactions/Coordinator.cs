@@ -29,6 +29,9 @@ namespace KvStore.Node.Transactions;
 /// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
 /// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
 /// </list>
+/// <para>
+/// An abort before the Decide needs no log entry in the coordinator, so it also works on a full disk.
+/// </para>
 /// </remarks>
 internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
     LeaseRegistrations leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts,

@@ -34,6 +34,12 @@ namespace KvStore.Node.Transactions;
 /// Deadlock is impossible, because a request waits only for earlier requests and for lock holders, and a holder's
 /// transaction waits only in groups with greater ids. The exception is a transaction that takes over a reservation. A
 /// cycle through such a transaction ends when the reservation expires.
+/// <para>
+/// A waiting Prepare is proposed in the same entry as the release, so a contended key changes hands without an idle
+/// round. It leaves the queue if its coordinator has not repeated the call for 750 ms, because it would otherwise lock
+/// keys for a dead attempt. A transaction within one group waits like a plain write. If a hand-off spreads its keys
+/// meanwhile, it leaves the queue first, because its Prepare would otherwise wait behind the transaction itself.
+/// </para>
 /// </remarks>
 internal sealed class KeyLockQueue
 {

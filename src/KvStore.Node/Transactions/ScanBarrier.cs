@@ -8,6 +8,11 @@ namespace KvStore.Node.Transactions;
 /// for the transactions that already hold locks there. The barrier is never proposed to the log, and it leaves the
 /// queue when the scan disposes it.
 /// </summary>
+/// <remarks>
+/// A scan cannot wait only for the locks that it found first, as a get does. While it waits, another transaction may
+/// commit without having finished in this group, and the scan could show a later put without that transaction. If
+/// writers keep arriving, the leader holds them back with a barrier, and a follower reads under a snapshot part.
+/// </remarks>
 internal sealed class ScanBarrier(KeyLocks locks, MonotonicTime arrived, Action<ScanBarrier> remove)
     : LockWaiter(arrived), IDisposable
 {

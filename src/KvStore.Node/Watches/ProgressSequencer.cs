@@ -12,6 +12,10 @@ namespace KvStore.Node.Watches;
 /// below that revision precedes the notification, or the client would lose it. No event above that revision precedes
 /// the notification, or the client would receive it twice. The sequencer therefore fixes a target that is at least
 /// every revision it has handed out, and holds back later events until all watches have reached the target.
+/// <para>
+/// The target is a read index, or the highest revision already sent if that is greater. Each watch below the target is
+/// asked for a bookmark.
+/// </para>
 /// </remarks>
 public sealed class ProgressSequencer
 {

@@ -13,6 +13,10 @@ namespace KvStore.Server.Keys;
 /// to keys under a prefix that was spread over several ranges (<c>kvctl range spread</c>), and to keyspaces that can be
 /// split at any key. A transaction within one range is left unchanged.
 /// </summary>
+/// <remarks>
+/// The bounds of a range id never change, so apply agrees with the decision of this class. A retry after a split may
+/// carry the field although the first attempt did not, and both find the same result in the client session.
+/// </remarks>
 internal static class CrossRangeMarker
 {
     private const uint OperationTag = Batch.OperationsFieldNumber << 3 | WireReader.LengthDelimited;

@@ -14,6 +14,10 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>
 /// Applies the commands that a participant of a transaction receives. Each command may be duplicated or delayed.
 /// </summary>
+/// <remarks>
+/// A dry run never gives anything back. A delayed copy of a Prepare may run after the decision, and must not undo what
+/// Finish relies on.
+/// </remarks>
 internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransactionTable parts,
     ParticipantExecutor runner, RangeCommandsApplier writes,
     ExpiryCommands expiry, LeaseCommands leases, EntryWriter entries, EntryContext entry)

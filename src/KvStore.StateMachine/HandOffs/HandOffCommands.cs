@@ -17,6 +17,11 @@ namespace KvStore.StateMachine.HandOffs;
 /// Dispatches the commands of a hand-off (a range split, move or merge) to the source or target logic. Commands of
 /// hand-offs that have ended are ignored (docs/internals/ranges.md).
 /// </summary>
+/// <remarks>
+/// A recovery or restore compacts a group's history, which aborts an undecided copy from that group. The target also
+/// refuses a chunk whose compaction revision has changed, because a source that has lost Start may have compacted
+/// tombstones that the copy needs.
+/// </remarks>
 internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
     StateHasher hash, HandOffSource source, HandOffTarget target, EntryContext entry)
 {

@@ -11,6 +11,11 @@ namespace KvStore.StateMachine.Migration;
 /// Raft snapshots contain only complete revisions of a range, so the records of a revision are buffered here until that
 /// revision is complete.
 /// </summary>
+/// <remarks>
+/// Begin and Abandon end open watches and make a continuous backup start a new log. Complete also starts a new log,
+/// because the old one has keys without their leases. Records of an incomplete revision wait in replicated state, up to
+/// 64 MiB, because checkpoints cut between revisions.
+/// </remarks>
 internal sealed class RangeMigration(MigrationState state)
 {
     /// <summary>

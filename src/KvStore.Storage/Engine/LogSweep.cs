@@ -7,6 +7,11 @@ namespace KvStore.Storage.Engine;
 /// when the pass began (docs/internals/decisions/record-store.md). Only the background worker may use the public
 /// members, unless they are marked as thread-safe.
 /// </summary>
+/// <remarks>
+/// Each record is looked up in the index, which may read a page. Collecting all live ids first would save reads, but
+/// takes time and memory in proportion to the store. On a nearly full disk, one replica empties and deletes its file
+/// before another begins. With room for less than two files, a step covers the rest of its file or does not begin.
+/// </remarks>
 public sealed class LogSweep
 {
     /// <summary>FASTER's header of a record and the largest padding for alignment.</summary>

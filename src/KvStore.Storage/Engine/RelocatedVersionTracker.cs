@@ -6,6 +6,9 @@ namespace KvStore.Storage.Engine;
 /// to a position after its tombstone. The tombstone must then stay in the log for as long as the copy does, or the key
 /// would reappear at the next startup.
 /// </summary>
+/// <remarks>
+/// This knowledge is not stored, so the first sweep after a start keeps all tombstones.
+/// </remarks>
 internal sealed class RelocatedVersionTracker
 {
     /// <summary>

@@ -9,6 +9,9 @@ namespace KvStore.Storage.Engine;
 /// backlog has its own copy of the keys, so compactions and splits do not affect it. Only the thread that writes the
 /// store may use it.
 /// </summary>
+/// <remarks>
+/// A delete that returns previous values, or that overlaps another delete of its transaction, is applied key by key.
+/// </remarks>
 public sealed class TombstoneBacklog
 {
     /// <summary>The number of tombstones that one step writes. A step takes less than a millisecond.</summary>
