@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: "The placement policy of the keyspace {{ $labels.keyspace }} has not been met for 15 minutes."
           runbook: docs/operating/monitoring.md#kvstoreplacementviolated
+      - alert: KvStoreIndexFailed
+        expr: max by (keyspace, prefix, index) (kvstore_index_failed) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The build of the index {{ $labels.index }} on the prefix {{ $labels.prefix }} in the keyspace {{ $labels.keyspace }} has failed."
+          runbook: docs/operating/monitoring.md#kvstoreindexfailed
       - alert: KvStoreBackupBehind
         # Every replica of a range reports the age. A lagging replica overstates it, so the minimum is used.
         expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 10 * 60

@@ -263,6 +263,15 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [{ labels: '{alertname="KvStorePlacementViolated"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [] }
+  - name: an index has failed until it is created again
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_index_failed{keyspace="default",prefix="users/",index="email",instance="1"}', values: '1x10 0x10' }
+      - { series: 'kvstore_index_failed{keyspace="default",prefix="users/",index="email",instance="2"}', values: '1x10 0x10' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: [{ labels: '{alertname="KvStoreIndexFailed"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [] }
   - name: history waits for a backup until it goes
     interval: 1m
     input_series:
