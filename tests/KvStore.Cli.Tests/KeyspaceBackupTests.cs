@@ -1,5 +1,11 @@
+using System.Text.Json.Nodes;
 using KvStore.Backup;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
+using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Restores;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
@@ -93,6 +99,10 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
 
         await store.VerifyAsync();
         Assert.Single(await store.ListRecoveryWindowsAsync());
+        var manifests = Directory.GetFiles(_home, "*.json", SearchOption.AllDirectories).Select(File.ReadAllText)
+            .ToLookup(text => text.Contains("\"indexes\":", StringComparison.Ordinal));
+        Assert.Equal(4, Assert.Single(manifests[true].Select(FormatOf).Distinct()));
+        Assert.Equal(2, Assert.Single(manifests[false].Select(FormatOf).Distinct()));
         var whole = new KvRestorePrefix("") { Keyspace = "orders" };
         var refused = await Assert.ThrowsAsync<KvBackupException>(
             () => store.RestoreAsync(Client, new() { RecoveryPoint = none, Prefix = whole }));
@@ -126,6 +136,8 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         await Client.PutAsync("app/users/1", """{"email":"Ann"}""");
         using var store = new KvBackupStore(_home);
         await store.CreateBackupAsync(Client);
+        var manifest = Directory.GetFiles(_home, BackupFolder.ManifestName, SearchOption.AllDirectories).Single();
+        Assert.Equal(4, FormatOf(await File.ReadAllTextAsync(manifest)));
         await Client.DeleteAsync("app/users/1");
         await Client.Keyspaces.CreateAsync("other");
 
@@ -141,6 +153,47 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
             await indexes.CreateAsync(restored);
             var found = await indexes.QueryAsync(prefix, "email", new() { Equal = ["ann"] });
             Assert.Equal($"{prefix}1", Assert.Single(found.Items).KeyText);
+        }
+    }
+
+    [Fact]
+    public async Task No_index_is_silently_lost_by_a_drop_in_progress_a_resumed_backup_or_a_restore_of_some_records()
+    {
+        await Client.Keyspaces.CreateAsync("orders");
+        var indexes = Client.Keyspace("orders").Indexes;
+        await indexes.CreateAsync(new("json/", "first", new KvIndexField("/id")));
+        var map = await Client.Cluster.MapAsync();
+        var saved = KeyspaceSet.Of(map, map.Ranges, isComplete: true)!;
+        var warnings = new List<string>();
+        var notices = new Notices(Assert.Fail, warnings.Add);
+
+        var dropping = map with
+        {
+            Keyspaces =
+                [.. map.Keyspaces.Select(each => each with { IsDropping = each.Name == "orders", Indexes = [] })],
+        };
+        var layout = new LogLayout([.. map.Ranges.Select(range => LogPositions.Unwritten(range, saved))], saved);
+        var followed = layout.Follow(dropping, selected: null, last: null!, Assert.Fail)!.Keyspaces!;
+        Assert.Single(followed.Live.Single(each => each.Name == "orders").Indexes ?? []);
+
+        await indexes.CreateAsync(new("json/", "second", new KvIndexField("/id")));
+        var later = KeyspaceSet.Of(await Client.Cluster.MapAsync(), map.Ranges, isComplete: true);
+        using var storage = new DirectoryStorage(_home);
+        var interrupted = await OpenAsync(saved);
+        interrupted = interrupted with { Manifest = interrupted.Manifest with { Updated = DateTimeOffset.UtcNow } };
+        Assert.Same(interrupted.Manifest, (await OpenAsync(saved, interrupted)).Manifest);
+        Assert.Same(later, (await OpenAsync(later, interrupted)).Manifest.Definitions);
+
+        foreach (var prefix in (string[])["json/1", "copy/1"])
+            await IndexRestorer.DeclareAsync(Client, saved.Live, new("orders", "json/1", "orders", prefix), notices,
+                default);
+        Assert.Contains("'first' on 'json/' is not restored", Assert.Single(warnings), StringComparison.Ordinal);
+
+        async Task<StoredBackup> OpenAsync(KeyspaceSet? definitions, params StoredBackup[] unfinished)
+        {
+            await using var backup = await PendingBackup.OpenAsync(storage, unfinished, map.ClusterId, [.. map.Ranges],
+                definitions, userKey: null, TimeProvider.System, notices, default);
+            return new StoredBackup(backup.Folder, backup.Manifest);
         }
     }
 
@@ -221,6 +274,8 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
 
         Assert.Contains(survey.NewerMap!.Ranges, range => range.Keyspace == "orders");
     }
+
+    private static int FormatOf(string manifest) => (int)JsonNode.Parse(manifest)!["manifest"]!["format"]!;
 
     /// <summary>Returns a recovery point that follows all earlier calls and precedes all later ones.</summary>
     private static async Task<DateTimeOffset> NextSecondAsync()

@@ -28,6 +28,7 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     {
         var (places, saved) = (RangeSelection.Of(map, selected), Ranges);
         var next = KeyspaceSet.Of(map, places, isComplete: selected is null);
+        if (next is not null) next = next with { Live = next.Live.ConvertAll(each => KeepIndexes(each, map)) };
         if (KeyspaceSet.AreComplete(Keyspaces, next))
         {
             RequireCurrent(map, next!);
@@ -50,6 +51,14 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
                     + $"{RecoveryPoints.Format(drop.SavedSecond)} on were saved");
         return new LogLayout(positions, next);
     }
+
+    /// <summary>
+    /// A keyspace loses its indexes as soon as its drop begins, but remains restorable until the log records the drop.
+    /// It therefore keeps the definitions that were last saved.
+    /// </summary>
+    private StoredKeyspace KeepIndexes(StoredKeyspace keyspace, KvClusterMap map) =>
+        map.Keyspaces.Any(each => each.IsDropping && each.Name == keyspace.Name)
+            ? keyspace with { Indexes = Keyspaces?.Live.Find(known => known.Id == keyspace.Id)?.Indexes } : keyspace;
 
     /// <summary>
     /// Fails if the cluster map is older than the log. That is the case if the log has a keyspace whose id is greater

@@ -3,7 +3,7 @@ namespace KvStore.Backup.Files;
 /// <summary>The version and the file names of the backup format (docs/internals/formats/backup.md).</summary>
 internal static class BackupFormat
 {
-    /// <summary>The format of everything that this release writes, except partial backups.</summary>
+    /// <summary>The format of a backup that is complete and has no index definitions.</summary>
     public const int Current = 2;
 
     /// <summary>
@@ -11,8 +11,11 @@ internal static class BackupFormat
     /// </summary>
     public const int Partial = 3;
 
+    /// <summary>The format of a backup with index definitions, which earlier releases would silently omit.</summary>
+    public const int Indexed = 4;
+
     /// <summary>The newest format that this release reads. It also reads all earlier ones.</summary>
-    public const int Newest = Partial;
+    public const int Newest = Indexed;
 
     public const string LinesExtension = ".jsonl.zst";
     public const string LeasesFile = "leases" + LinesExtension;
@@ -23,6 +26,10 @@ internal static class BackupFormat
     /// files.
     /// </summary>
     public const string Format1LinesExtension = ".jsonl.gz";
+
+    /// <summary>Returns the format of a complete backup or a log segment with these keyspaces.</summary>
+    public static int Of(KeyspaceSet? keyspaces) =>
+        keyspaces?.Live.Exists(keyspace => keyspace.Indexes is not null) == true ? Indexed : Current;
 
     public static bool IsGzip(string file) => file.EndsWith(".gz", StringComparison.Ordinal);
 }

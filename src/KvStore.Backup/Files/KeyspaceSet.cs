@@ -27,6 +27,17 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
         : JsonSerializer.Serialize(one, BackupJson.Default.KeyspaceSet)
             == JsonSerializer.Serialize(other, BackupJson.Default.KeyspaceSet);
 
+    public static bool HaveSameIndexes(KeyspaceSet? one, KeyspaceSet? other)
+    {
+        return AreEqual(IndexesOf(one), IndexesOf(other));
+
+        static KeyspaceSet IndexesOf(KeyspaceSet? set) => new(IsComplete: false, LastId: 0,
+        [
+            .. (set?.Live ?? []).Where(each => each.Indexes is not null)
+                .Select(each => new StoredKeyspace(each.Id, each.Name, each.Sharding) { Indexes = each.Indexes }),
+        ], []);
+    }
+
     /// <summary>
     /// Whether both sets list all keyspaces of the cluster. Any difference between them is then a keyspace that was
     /// created or dropped.

@@ -64,11 +64,12 @@ internal sealed class PendingBackup : IAsyncDisposable
         string clusterId, List<KvRangePlace> ranges, KeyspaceSet? definitions, byte[]? userKey, TimeProvider time,
         Notices notices, CancellationToken cancellationToken)
     {
-        var now = time.GetUtcNow();
+        var (now, format) = (time.GetUtcNow(), BackupFormat.Of(definitions));
         foreach (var stopped in candidates)
         {
             var (folder, progress) = stopped;
-            if (progress.Format != BackupFormat.Current || !IsRecent(progress, now) || progress.ClusterId != clusterId
+            if (progress.Format != format || !IsRecent(progress, now) || progress.ClusterId != clusterId
+                || !KeyspaceSet.HaveSameIndexes(progress.Definitions, definitions)
                 || !progress.Ranges.Select(range => range.Range).SequenceEqual(ranges.Select(range => range.Id))
                 || progress.Key is null != userKey is null
                 || await folder.FindMissingFileAsync(progress, cancellationToken).ConfigureAwait(false) is not null)
@@ -89,7 +90,7 @@ internal sealed class PendingBackup : IAsyncDisposable
             if (isUnfinished) return resumed;
         }
         var key = userKey is null ? null : BackupKey.Generate(userKey);
-        var manifest = new BackupManifest(BackupFormat.Current, clusterId, now, null, key?.Wrapped, 0,
+        var manifest = new BackupManifest(format, clusterId, now, null, key?.Wrapped, 0,
             ranges.ConvertAll(range => Unread(range, definitions)), [])
         {
             Definitions = definitions,
@@ -163,7 +164,10 @@ internal sealed class PendingBackup : IAsyncDisposable
             Finished = _time.GetUtcNow(), Updated = null, NewestLeases = newestLeases,
         };
         if (missingKeyspaces.Count > 0)
-            manifest = manifest with { Format = BackupFormat.Partial, MissingKeyspaces = missingKeyspaces };
+            manifest = manifest with
+            {
+                Format = Math.Max(manifest.Format, BackupFormat.Partial), MissingKeyspaces = missingKeyspaces,
+            };
         if (await Folder.FindMissingFileAsync(manifest, cancellationToken).ConfigureAwait(false) is { } missing)
             throw new KvBackupException(KvBackupError.Corrupt,
                 $"{missing.Message}. The backup was moved or deleted while it was being written.");

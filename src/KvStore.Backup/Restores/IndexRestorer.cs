@@ -21,8 +21,15 @@ internal static class IndexRestorer
         {
             foreach (var index in keyspace.Indexes ?? [])
             {
-                if (target.Map(Convert.FromHexString(index.Prefix)) is not { } prefix) continue;
-                var into = target.Into ?? keyspace.Name;
+                var (saved, into) = (Convert.FromHexString(index.Prefix), target.Into ?? keyspace.Name);
+                if (target.Map(saved) is not { } prefix)
+                {
+                    if (target.Prefix.Span.StartsWith(saved)
+                        && !await IsCoveredAsync(client, target, index.Name, cancellationToken).ConfigureAwait(false))
+                        notices.Warn($"the index '{index.Name}' on '{(KvBytes)saved}' is not restored, because only "
+                            + "a part of its prefix is. If the restored records need it, run kvctl index create");
+                    continue;
+                }
                 var name = $"the index '{index.Name}' on '{prefix}' in keyspace '{into}'";
                 try
                 {
@@ -39,4 +46,11 @@ internal static class IndexRestorer
             }
         }
     }
+
+    /// <summary>Whether the target has an index of this name that covers the restored keys.</summary>
+    private static async Task<bool> IsCoveredAsync(IKvClient client, RestoreTarget target, string name,
+        CancellationToken cancellationToken) =>
+        (await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).Keyspaces
+        .Where(keyspace => keyspace.Name == target.Into).SelectMany(keyspace => keyspace.Indexes)
+        .Any(index => index.Name == name && target.As.Span.StartsWith(index.Prefix.Span));
 }
