@@ -9,7 +9,7 @@ internal sealed record IndexQuery(IndexName Index, IndexFilter Filter)
 
     public ScanOrder Order { get; init; } = ScanOrder.Ascending;
 
-    /// <summary>The maximum number of records, at least 1.</summary>
+    /// <summary>The maximum number of records, at least 1. A page has at most <see cref="LimitMax"/>.</summary>
     public int Limit { get; init; } = LimitByDefault;
 
     /// <summary>The page ends when the entries and records that were read have reached this size.</summary>

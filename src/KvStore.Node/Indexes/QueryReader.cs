@@ -11,6 +11,9 @@ namespace KvStore.Node.Indexes;
 /// <summary>Reads the result of one query or count. It can be used for any number of attempts.</summary>
 internal sealed class QueryReader
 {
+    /// <summary>A page ends when it has skipped this many entries, which bounds its time and its conditions.</summary>
+    private const int SkippedMax = 1000;
+
     private readonly IndexDescriptor _index;
     private readonly IndexQuery _query;
     private readonly EntrySelection _selection;
@@ -40,7 +43,7 @@ internal sealed class QueryReader
 
     public async Task<IndexPage> ReadPageAsync(ReadAttempt attempt)
     {
-        var page = await ReadRecordsAsync(attempt, _query.Position, _query.Limit);
+        var page = await ReadRecordsAsync(attempt, _query.Position, Math.Min(_query.Limit, IndexQuery.LimitMax));
         return page with { Conditions = [.. ConditionsOnEntries(attempt), .. page.Conditions] };
     }
 
@@ -70,10 +73,15 @@ internal sealed class QueryReader
     {
         var (records, conditions, bytes, hasStaleEntry) = (new List<KeyValue>(), new List<Compare>(), 0, false);
         KeyBounds? rest = _selection.Keys.Within(IsAscending ? new(position, default) : new(default, position));
-        while (rest is { IsEmpty: false } keys)
+        for (var examined = 0; rest is { IsEmpty: false } keys;)
         {
-            if (IsFull()) return PageBefore(IsAscending ? keys.Start : keys.End);
-            var scanned = await ReadEntriesAsync(attempt, keys, limit - records.Count, _query.BytesMax - bytes);
+            // An entry is skipped if its record is returned at another entry, or if the transaction has written it.
+            // Reading as many more as were skipped keeps the number of reads small, whatever the limit is.
+            var skipped = Math.Max(examined - records.Count, 0);
+            if (IsFull() || skipped >= SkippedMax) return PageBefore(IsAscending ? keys.Start : keys.End);
+            var wanted = Math.Min(limit - records.Count + skipped, IndexQuery.LimitMax);
+            var scanned = await ReadEntriesAsync(attempt, keys, wanted, _query.BytesMax - bytes);
+            examined += scanned.Values.Count;
             var candidates = CandidatesOf(scanned);
             var stored = new Queue<KeyValue?>(await attempt.GetAsync(Keyspace,
                 [.. candidates.Select(each => each.StoredKey).OfType<byte[]>()], _query.BytesMax - bytes));

@@ -156,6 +156,38 @@ public sealed class QueryTests
     }
 
     [Fact]
+    public void A_page_ends_after_many_skipped_entries_and_needs_few_reads_for_them()
+    {
+        using var cluster = Start(isApart: false);
+        foreach (var key in (string[])["6", "7"])
+            cluster.Write(key, User($"u{key}", Enumerable.Range(0, 900).Select(i => $"a{i}")));
+        var query = By("tag") with { Limit = 1, Transaction = [Pending("6"), Pending("7")] };
+
+        var page = cluster.Query(query);
+
+        Assert.Empty(page.Records);
+        Assert.InRange(page.Conditions.Count, 1, 20);
+        Assert.Equal("3 1 2", cluster.QueryAll(query with { Position = page.Next }));
+    }
+
+    [Fact]
+    public void A_page_has_at_most_1000_records_and_follows_at_most_1000_interval_deletions()
+    {
+        using var cluster = Start(isApart: false);
+        var puts = Enumerable.Range(0, 1001).Select(i => Pending($"n{i}", User($"n{i}")));
+        var deletion = new PendingWrite(KeySpan.Interval("acct/4"u8.ToArray(), default));
+        var query = By("email") with { Limit = int.MaxValue };
+
+        var page = cluster.Query(query with { Transaction = [.. Enumerable.Repeat(deletion, 1000), .. puts] });
+        var refused = Assert.Throws<NodeException>(
+            () => cluster.Query(query with { Transaction = [.. Enumerable.Repeat(deletion, 1001)] }));
+
+        Assert.Equal((1000, false), (page.Records.Count, page.Next.IsEmpty));
+        Assert.Equal(NodeErrorCode.InvalidArgument, refused.Error.Code);
+        Assert.Contains("1000 intervals", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_filter_that_does_not_fit_the_fields_is_refused()
     {
         var index = Index("age", new IndexField { Pointer = "/age", Type = IndexFieldType.Integer });
