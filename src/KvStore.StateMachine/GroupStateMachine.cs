@@ -87,6 +87,7 @@ public sealed class GroupStateMachine
         _entries = new EntryWriter(_ranges, Parts, records, _entry);
         Indexes.Restore(state);
         Indexes.Changed += Expiries.ResumeIndexedKeys;
+        Indexes.Changed += _leases.Collecting.ResumeIndexedKeys;
         Indexes.Changed += _leases.ResumeCollection;
         ExpiredRecords = new ExpiredRecords(_ranges, _leases, Expiries, Parts, _entry);
         var shares = new ParticipantExecutor(_ranges, Parts, records, attachments, _entry);

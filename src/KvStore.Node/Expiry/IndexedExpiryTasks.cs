@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -5,24 +6,22 @@ using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
-using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Expiry;
 
 /// <summary>
-/// Makes a group's leader delete the <see cref="ExpiredRecords"/>, in rounds of one transaction per range. The records
-/// stay listed until they are deleted, so a failed round needs no other remedy than the next one.
+/// Makes a group's leader delete the <see cref="ExpiredRecords"/>. Each <see cref="IndexedInterval"/> has its own loop,
+/// so an unavailable index delays only its own records. The records stay listed until they are deleted, so a failed
+/// loop needs no other remedy than the next search.
 /// </summary>
 internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, WritePath writes, ITimeSource time)
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>The pause after a round that has made no progress.</summary>
+    /// <summary>The pause between two searches for intervals.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The current size of a batch. It shrinks while the records have too many entries.</summary>
-    private int _batchKeys = ExpiryTasks.BatchKeys;
-
+    private readonly ConcurrentDictionary<IndexedInterval, bool> _running = [];
     private long _notBefore;
 
     public void Run(RaftNode raft, MonotonicTime now)
@@ -31,14 +30,15 @@ internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, W
             || now.Nanoseconds < Volatile.Read(ref _notBefore))
             return;
         Volatile.Write(ref _notBefore, long.MaxValue);
-        _ = DeleteAllAsync();
+        _ = StartLoopsAsync();
     }
 
-    private async Task DeleteAllAsync()
+    private async Task StartLoopsAsync()
     {
         try
         {
-            for (var hasProgressed = true; hasProgressed;) hasProgressed = await RunRoundAsync();
+            foreach (var interval in await FindAsync((records, now) => records.FindIntervals(now)) ?? [])
+                if (_running.TryAdd(interval, true)) _ = DeleteAllAsync(interval);
         }
         finally
         {
@@ -46,23 +46,53 @@ internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, W
         }
     }
 
-    /// <summary>Returns whether another round should follow at once.</summary>
-    private async Task<bool> RunRoundAsync()
+    private async Task DeleteAllAsync(IndexedInterval interval)
     {
         try
         {
-            var deletions = await reads.InspectAsync(replica.Group, ReadConsistency.Stale,
-                (machine, _) => machine.ExpiredRecords.FindDeletions(_batchKeys, replica.GroupTimeAt(time.Now)),
-                CancellationToken.None);
-            var results = await Task.WhenAll(deletions.Select(each => InternalWrite.RunAsync(
-                writes, new RangeRoute(each.Range.Id, each.Range.Epoch), each.Deletion, time.Now + TimeLimit)));
-            var isTooLarge = Array.Exists(results, result => result.Status == CommandStatus.InvalidArgument);
-            _batchKeys = Math.Clamp(isTooLarge ? _batchKeys / 4 : _batchKeys * 2, 1, ExpiryTasks.BatchKeys);
-            return Array.Exists(results, result => result.Status == CommandStatus.Ok);
+            // The batch shrinks while its records have too many entries.
+            for (var keys = ExpiryTasks.BatchKeys; keys > 0;)
+            {
+                keys = await DeleteBatchAsync(interval, keys) switch
+                {
+                    CommandStatus.Ok => Math.Min(keys * 2, ExpiryTasks.BatchKeys),
+                    CommandStatus.InvalidArgument => keys / 2,
+                    _ => 0,
+                };
+            }
+        }
+        finally
+        {
+            _running.TryRemove(interval, out _);
+        }
+    }
+
+    /// <summary>Returns null if there is nothing to delete, or if the transaction has failed.</summary>
+    private async Task<CommandStatus?> DeleteBatchAsync(IndexedInterval interval, int keysMax)
+    {
+        if (await FindAsync((records, now) => records.FindDeletion(interval, keysMax, now)) is not { } found)
+            return null;
+        try
+        {
+            return (await InternalWrite.RunAsync(writes, found.Route, found.Deletion, time.Now + TimeLimit)).Status;
         }
         catch (NodeException)
         {
-            return false;
+            return null;
+        }
+    }
+
+    /// <summary>Searches on the apply worker. Returns the default value if the replica cannot be read.</summary>
+    private async Task<T?> FindAsync<T>(Func<ExpiredRecords, ulong, T> find)
+    {
+        try
+        {
+            return await reads.InspectAsync(replica.Group, ReadConsistency.Stale,
+                (machine, _) => find(machine.ExpiredRecords, replica.GroupTimeAt(time.Now)), CancellationToken.None);
+        }
+        catch (NodeException)
+        {
+            return default;
         }
     }
 }

@@ -22,6 +22,11 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
     private const int WaveCommandsMax = 256;
 
     private readonly BatchCommands _commands = new(batch.Commands);
+
+    /// <summary>The keys of the commands that the caller may retry. No later command on them may run before.</summary>
+    private readonly HashSet<ByteString> _postponedKeys = [];
+
+    private bool _hasPostponedInterval;
     private int _next = Array.FindIndex(results, result => result.Status == CommandStatus.NeedsCoordinator);
     private int _running;
     private NodeError? _error;
@@ -32,16 +37,33 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
         for (; _error is null && _next < results.Length && wave.Count < WaveCommandsMax; _next++)
         {
             if (results[_next].Status != CommandStatus.NeedsCoordinator) continue;
-            var named = AccessedKeys.AllOf(EquivalentTransaction.Of(_commands[_next], range: default, int.MaxValue));
-            var runsAlone = named.Exists(use => use.End is not null);
-            if (wave.Count > 0 && (runsAlone || named.Exists(use => keys.Contains(use.Key)))) break;
+            var (named, hasInterval) = KeysOf(_next);
+            if (wave.Count > 0 && (hasInterval || keys.Overlaps(named))) break;
+            if (_hasPostponedInterval || (hasInterval ? _postponedKeys.Count > 0 : _postponedKeys.Overlaps(named)))
+            {
+                Postpone(_next);
+                continue;
+            }
             wave.Add(_next);
-            keys.UnionWith(named.Select(use => use.Key));
-            if (runsAlone) break;
+            keys.UnionWith(named);
+            if (hasInterval) break;
         }
         _running = wave.Count;
         if (wave.Count == 0) Answer();
         foreach (var position in wave) Propose(position);
+    }
+
+    private (List<ByteString> Keys, bool HasInterval) KeysOf(int position)
+    {
+        var uses = AccessedKeys.AllOf(EquivalentTransaction.Of(_commands[position], range: default, int.MaxValue));
+        return (uses.ConvertAll(use => use.Key), uses.Exists(use => use.End is not null));
+    }
+
+    private void Postpone(int position)
+    {
+        var (keys, hasInterval) = KeysOf(position);
+        _postponedKeys.UnionWith(keys);
+        _hasPostponedInterval |= hasInterval;
     }
 
     private void Propose(int position)
@@ -59,6 +81,7 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
     {
         if (error is null) results[position] = result;
         else if (_error is not { OutcomeUnknown: true }) _error = error;
+        if (!results[position].IsFinal) Postpone(position);
         if (--_running > 0) return;
         batch.Stages.Add(write.Stages);
         RunWave();

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Expiry;
 
@@ -15,7 +16,7 @@ internal sealed class ExpiryIndex
     /// </summary>
     private readonly SortedSet<Item> _deferred = new(new ByDeadline());
     /// <summary>Expired keys that are records of an index. They are set aside for the leader to delete.</summary>
-    private readonly SortedSet<Item> _indexed = new(new ByDeadline());
+    private readonly SortedSet<Item> _indexed = new(new ByKey());
 
     /// <summary>Holds the key of a lookup, so that a removal allocates nothing.</summary>
     private byte[] _lookupKey = [];
@@ -30,8 +31,6 @@ internal sealed class ExpiryIndex
 
     public bool HasIndexedKeysDue => _indexed.Count > 0;
 
-    public IEnumerable<ReadOnlyMemory<byte>> IndexedKeysDue => _indexed.Select(item => item.Key);
-
     /// <summary>
     /// The earliest key deadline, ignoring expired keys that were set aside because they are locked or indexed.
     /// <see cref="KeyTtl.Never"/> if there is none.
@@ -40,6 +39,12 @@ internal sealed class ExpiryIndex
 
     /// <summary>The key with the earliest deadline. The index must not be empty.</summary>
     public ReadOnlyMemory<byte> NextKey => _items.Min.Key;
+
+    /// <summary>Returns the expired keys in an interval that are left to the leader, in key order.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> IndexedKeysDue(KeyBounds keys) =>
+        _indexed.Count == 0 || keys.Start.Span.SequenceCompareTo(_indexed.Max.Key.Span) > 0 ? []
+            : _indexed.GetViewBetween(new Item(0, keys.Start), _indexed.Max).Select(item => item.Key)
+                .TakeWhile(key => keys.Contains(key.Span));
 
     public void Add(ReadOnlySpan<byte> key, ulong deadline) =>
         Invariant.That(_items.Add(new Item(deadline, key.ToArray())), "a key has one deadline");
@@ -100,6 +105,11 @@ internal sealed class ExpiryIndex
     }
 
     private readonly record struct Item(ulong Deadline, ReadOnlyMemory<byte> Key);
+
+    private sealed class ByKey : IComparer<Item>
+    {
+        public int Compare(Item x, Item y) => x.Key.Span.SequenceCompareTo(y.Key.Span);
+    }
 
     private sealed class ByDeadline : IComparer<Item>
     {

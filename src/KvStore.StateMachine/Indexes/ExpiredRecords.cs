@@ -3,9 +3,9 @@ using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Indexes;
 
@@ -19,35 +19,49 @@ internal sealed class ExpiredRecords(RangeTable ranges, LeaseTable leases, Expir
     /// <summary>A record that has been locked for longer is left out, so that it does not hold up the others.</summary>
     private const ulong LockedMicrosecondsMax = 200_000;
 
-    /// <summary>False if <see cref="FindDeletions"/> would certainly find none. Thread-safe.</summary>
+    /// <summary>False if <see cref="FindIntervals"/> would certainly find none. Thread-safe.</summary>
     public bool MayExist => !entry.Indexes.IsEmpty && (expiries.HasIndexedKeysDue || leases.Agenda.HasEndedKeys);
 
-    /// <summary>
-    /// Returns one transaction per range. Each deletion has its own condition, so a late or repeated transaction spares
-    /// a record that has got a new TTL or lease. Only the apply worker may call this.
-    /// </summary>
-    /// <param name="keysMax">The maximum number of keys that each transaction deletes for each of the causes.</param>
+    /// <summary>Returns the intervals that have records to delete. Only the apply worker may call this.</summary>
     /// <param name="now">The current group time.</param>
-    public List<(RangeDescriptor Range, Transaction Deletion)> FindDeletions(int keysMax, ulong now)
-    {
-        var found = new List<(RangeDescriptor, Transaction)>();
-        foreach (var range in ranges.All)
-        {
-            var keyspace = range.Descriptor.Keyspace;
-            if (range.IsClosed || entry.Indexes.Of(keyspace).Length == 0) continue;
-            var due = range.Expiries.IndexedKeysDue.Where(IsReady).Take(keysMax)
-                .Select(key => new Compare { Key = UnsafeByteOperations.UnsafeWrap(key), Expired = true });
-            var ended = leases.KeysOfEndedLeases.Where(each => each.Key.Keyspace == keyspace && IsReady(each.Key.Key))
-                .Take(keysMax).Select(each =>
-                    new Compare { Key = UnsafeByteOperations.UnsafeWrap(each.Key.Key), Lease = each.Lease.Value });
-            var deletion = new Transaction { AcrossRanges = true, Success = { due.Concat(ended).Select(DeleteIf) } };
-            if (deletion.Success.Count > 0) found.Add((range.Descriptor, deletion));
+    public List<IndexedInterval> FindIntervals(ulong now) =>
+        [.. ranges.All.SelectMany(IntervalsOf).Where(interval => FindDeletion(interval, keysMax: 1, now) is not null)];
 
-            bool IsReady(ReadOnlyMemory<byte> key) =>
-                range.Descriptor.Contains(key.Span) && entry.Indexes.Covers(keyspace, key.Span)
-                && !(parts.FindHolder(keyspace, key.Span)?.PreparedAt + LockedMicrosecondsMax < now);
-        }
-        return found;
+    /// <summary>
+    /// Returns the next transaction for an interval, or null if there is nothing to delete. Each deletion has its own
+    /// condition, so a late or repeated transaction spares a record that has got a new TTL or lease. Only the apply
+    /// worker may call this.
+    /// </summary>
+    /// <param name="interval">The interval.</param>
+    /// <param name="keysMax">The maximum number of keys that the transaction deletes for each of the causes.</param>
+    /// <param name="now">The current group time.</param>
+    public (RangeRoute Route, Transaction Deletion)? FindDeletion(IndexedInterval interval, int keysMax, ulong now)
+    {
+        if (ranges.All.FirstOrDefault(each => each.Descriptor.Id == interval.Range) is not { IsClosed: false } range)
+            return null;
+        var (keyspace, keys) = (range.Descriptor.Keyspace, interval.Keys.Within(range.Descriptor.Keys));
+        if (!entry.Indexes.Covers(keyspace, keys.Start.Span)) return null;
+        var due = range.Expiries.IndexedKeysDue(keys).Where(IsReady).Take(keysMax)
+            .Select(key => new Compare { Key = UnsafeByteOperations.UnsafeWrap(key), Expired = true });
+        var ended = leases.Collecting.KeysIn(keyspace, keys).Where(each => IsReady(each.Key)).Take(keysMax)
+            .Select(each => new Compare { Key = UnsafeByteOperations.UnsafeWrap(each.Key), Lease = each.Lease.Value });
+        var deletion = new Transaction { AcrossRanges = true, Success = { due.Concat(ended).Select(DeleteIf) } };
+        return deletion.Success.Count > 0 ? (new RangeRoute(interval.Range, range.Descriptor.Epoch), deletion) : null;
+
+        bool IsReady(ReadOnlyMemory<byte> key) =>
+            !(parts.FindHolder(keyspace, key.Span)?.PreparedAt + LockedMicrosecondsMax < now);
+    }
+
+    /// <summary>Divides a range wherever the prefix of an index starts or ends.</summary>
+    private IEnumerable<IndexedInterval> IntervalsOf(HostedRange range)
+    {
+        var bounds = new SortedSet<byte[]>(entry.Indexes.Of(range.Descriptor.Keyspace)
+            .SelectMany(schema => new[] { schema.Records.Start.ToArray(), schema.Records.End.ToArray() }),
+            ByteOrder.Instance);
+        return bounds.Zip(bounds.Skip(1).Append([]), (start, end) => new KeyBounds(start, end))
+            .Where(keys => keys.Overlaps(range.Descriptor.Keys))
+            .Select(keys => new IndexedInterval(
+                range.Descriptor.Id, ByteString.CopyFrom(keys.Start.Span), ByteString.CopyFrom(keys.End.Span)));
     }
 
     private static TransactionOperation DeleteIf(Compare condition) => new()

@@ -110,7 +110,8 @@ internal sealed class IndexAttempt
     private void PlanCondition(int position, IndexCondition condition)
     {
         var keys = new KeyBounds(condition.Start.Memory, condition.End.Memory);
-        if (_map.FindIndex(new KeyspaceId(condition.IndexId)) is { IsMaintained: true } index
+        if (_map.FindIndex(new KeyspaceId(condition.IndexId))
+                is { State: IndexState.Ready or IndexState.Building } index
             && IndexConditions.Fits(_plan.Transaction.Compares[position], index.Schema, _plan.FirstRange.Keyspace)
             && _map.Resolve(index.Id, keys.Start.Span) is { } range && range.Keys.Covers(keys))
             PartOf(index, range).Add(range, position, keys, condition.Revision);
@@ -122,7 +123,7 @@ internal sealed class IndexAttempt
         foreach (var change in changes.Entries)
         {
             var range = _map.Resolve(index.Id, change.Key.Span)!;
-            PartOf(index, range).Add(range, change);
+            if (!index.IsDroppedIn(range.Group)) PartOf(index, range).Add(range, change);
         }
     }
 

@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -31,4 +32,7 @@ internal sealed class IndexDescriptor(KeyspaceDescriptor keyspace, int recoverie
     public IndexState State => keyspace.Drop is not null ? IndexState.Dropping
         : !IsMaintained ? IndexState.Failed
         : Progress.Phase == IndexPhase.Ready && !NeedsRebuild ? IndexState.Ready : IndexState.Building;
+
+    /// <summary>Whether the group has already removed its entries, so that no query can read them any more.</summary>
+    public bool IsDroppedIn(GroupId group) => keyspace.Drop?.DoneGroups.Contains(group.Value) == true;
 }

@@ -23,8 +23,9 @@ internal static class IndexLimits
     public const int ChangedBytesMax = 3 << 20;
 
     /// <summary>
-    /// The maximum size of the old and new values that one command examines, which bounds its time in apply. When the
-    /// commands of a log entry have examined as much, its remaining indexed writes are postponed.
+    /// The maximum size of the old and new values that one command examines, which bounds its time in apply. A value
+    /// counts once per index. When the commands of a log entry have examined as much, its remaining indexed writes are
+    /// postponed.
     /// </summary>
     public const int ExaminedBytesMax = 64 << 20;
 }

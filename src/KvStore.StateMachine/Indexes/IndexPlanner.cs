@@ -32,7 +32,7 @@ internal sealed class IndexPlanner(EntryContext entry, IndexRepair? repair = nul
     {
         var stored = Read(range, key);
         if (stored is { } same && same.Span.SequenceEqual(value)) return;
-        Count(value.Length);
+        Count(range, key, value.Length);
         var (before, after) = (stored is { } old ? IndexSchema.Parse(old.Span) : null, IndexSchema.Parse(value));
         foreach (var schema in entry.Indexes.Of(range.Descriptor.Keyspace))
         {
@@ -129,12 +129,16 @@ internal sealed class IndexPlanner(EntryContext entry, IndexRepair? repair = nul
         if (_examinedBytes == 0 && entry.IndexedBytes >= IndexLimits.ExaminedBytesMax)
             throw new TransactionRefusedException(CommandStatus.ResourceExhausted, new(RefusalCode.EntryIndexWorkFull));
         if (!range.Store.TryReadNewest(key, out var found)) return null;
-        Count(found.Value.Length);
+        Count(range, key, found.Value.Length);
         return found.Value;
     }
 
-    private void Count(int bytes)
+    /// <summary>Counts a value once for each index that examines it. A build or repair concerns one index.</summary>
+    private void Count(HostedRange range, ReadOnlySpan<byte> key, int valueBytes)
     {
+        var bytes = repair is null ? 0 : valueBytes;
+        foreach (var schema in entry.Indexes.Of(range.Descriptor.Keyspace))
+            if (repair is null && schema.Covers(key)) bytes += valueBytes;
         entry.IndexedBytes += bytes;
         if ((_examinedBytes += bytes) > IndexLimits.ExaminedBytesMax) throw EntryChanges.TooLarge();
     }

@@ -92,6 +92,10 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
         return false;
     }
 
+    /// <summary>Returns the attached keys that are not before a key, without visiting the others.</summary>
+    public IEnumerable<AttachedKey> KeysFrom(AttachedKey first) =>
+        Keys.Count > 0 && first.CompareTo(Keys.Max) <= 0 ? Keys.GetViewBetween(first, Keys.Max) : NoKeys;
+
     public void Attach(in AttachedKey key)
     {
         Invariant.That((_keys ??= []).Add(key), "a key is attached once");

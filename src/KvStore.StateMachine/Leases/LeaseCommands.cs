@@ -163,11 +163,11 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         return changed ? Changed : Done;
     }
 
-    /// <summary>
-    /// Whether the key must not be deleted here, because it is indexed or locked, or its range is closed.
-    /// </summary>
-    private bool IsFrozen(AttachedKey key) => entry.Indexes.Covers(key.Keyspace, key.Key.Span)
-        || parts.IsLocked(key.Keyspace, key.Key.Span) || ranges.Find(key.Keyspace, key.Key.Span) is { IsClosed: true };
+    private bool IsIndexed(AttachedKey key) => entry.Indexes.Covers(key.Keyspace, key.Key.Span);
+
+    /// <summary>Whether the key must not be deleted yet, because it is locked or its range is closed.</summary>
+    private bool IsFrozen(AttachedKey key) =>
+        parts.IsLocked(key.Keyspace, key.Key.Span) || ranges.Find(key.Keyspace, key.Key.Span) is { IsClosed: true };
 
     /// <summary>
     /// Deletes the next batch of keys of ended leases, using one revision per range. Returns the number of deleted
@@ -175,7 +175,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     /// </summary>
     private int DeleteKeys()
     {
-        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax, IsFrozen);
+        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax, IsIndexed, IsFrozen);
         var touched = new SortedDictionary<RangeId, (HostedRange Range, uint Subs)>();
         foreach (var key in keys)
         {

@@ -16,8 +16,6 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 {
     private readonly Dictionary<LeaseId, Lease> _leases = [];
     private readonly LeaseExpiryQueue _deadlines = new();
-    /// <summary>The ended leases that still have keys in this group.</summary>
-    private readonly SortedSet<LeaseId> _collecting = [];
     /// <summary>
     /// This group's expired or revoked leases for which other groups have not yet confirmed that they deleted the
     /// attached keys.
@@ -55,6 +53,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     private ulong _extendedTerm;
     private int _keyspaceLeases;
 
+    /// <summary>The ended leases that still have keys in this group.</summary>
+    public EndedLeases Collecting { get; } = new();
     public int Count => _leases.Count;
     internal int QueuedDeadlines => _deadlines.Count;
     public long Bytes { get; private set; }
@@ -297,32 +297,23 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     /// <summary>
     /// Returns up to <paramref name="most"/> keys of ended leases, in order of lease and key. The keys stay attached
-    /// until they are deleted. Locked keys are skipped.
+    /// until they are deleted. Indexed and locked keys are skipped.
     /// </summary>
-    public List<AttachedKey> KeysToDelete(int most, Func<AttachedKey, bool> isLocked)
+    public List<AttachedKey> KeysToDelete(int most, Func<AttachedKey, bool> isIndexed, Func<AttachedKey, bool> isLocked)
     {
-        var keys = new List<AttachedKey>();
-        foreach (var id in _collecting)
-        {
-            keys.AddRange(_leases[id].Keys.Where(key => !isLocked(key)).Take(most - keys.Count));
-            if (keys.Count == most) break;
-        }
+        var keys = Collecting.KeysToDelete(most, isIndexed, isLocked);
         _collectionAwaitsRelease = keys.Count < most;
-        _agendaIsOld |= _collecting.Count > 0;
+        _agendaIsOld |= Collecting.Count > 0;
         return keys;
     }
 
-    /// <summary>The keys that ended leases still have, in order of lease and key.</summary>
-    public IEnumerable<(LeaseId Lease, AttachedKey Key)> KeysOfEndedLeases =>
-        _collecting.SelectMany(id => _leases[id].Keys, (id, key) => (id, key));
-
     /// <summary>False if <see cref="KeysToDelete"/> would certainly find none.</summary>
-    public bool IsCollecting => _collecting.Count > 0 && !_collectionAwaitsRelease;
+    public bool IsCollecting => Collecting.Count > 0 && !_collectionAwaitsRelease;
 
     /// <summary>Called after key locks were released, so that keys which were skipped can now be deleted.</summary>
     public void ResumeCollection()
     {
-        _agendaIsOld |= _collectionAwaitsRelease && _collecting.Count > 0;
+        _agendaIsOld |= _collectionAwaitsRelease && Collecting.Count > 0;
         _collectionAwaitsRelease = false;
     }
 
@@ -369,7 +360,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         Bytes -= Lease.BytesOf(key);
         if (lease is { EndsWithKeys: true, Phase: LeasePhase.Live, Keys.Count: 0 }) _emptied.Add(lease);
         if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0) return;
-        _collecting.Remove(id);
+        Collecting.Remove(id);
         _agendaIsOld = true;
         RemoveIfDone(lease);
     }
@@ -425,7 +416,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         }
         foreach (var lease in _leases.Values.Where(lease => lease.Phase == LeasePhase.Ending))
         {
-            if (lease.Keys.Count > 0) _collecting.Add(lease.Id);
+            if (lease.Keys.Count > 0) Collecting.Add(lease);
             if (lease.Users.Count > 0) _releasing.Add(lease.Id);
         }
         Now = state.GroupTimeUs;
@@ -448,7 +439,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     private void Collect(Lease lease)
     {
-        _collecting.Add(lease.Id);
+        Collecting.Add(lease);
         _collectionAwaitsRelease = false;
         _agendaIsOld = true;
     }
@@ -480,7 +471,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         {
             ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0
                 ? new(_extendedTerm) : PendingLeaseWork.Empty.ExtendedIn,
-            HasEndedKeys = _collecting.Count > 0,
+            HasEndedKeys = Collecting.Count > 0,
         };
     }
 }

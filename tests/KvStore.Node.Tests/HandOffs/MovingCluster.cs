@@ -41,12 +41,13 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         },
     });
 
-    public HandOff BeginMerge(string key, string otherKey) => Begin(new ChangeClusterMap
+    public HandOff BeginMerge(string key, string otherKey) => BeginMerge(RangeOf(key), RangeOf(otherKey));
+
+    public HandOff BeginMerge(RangeDescriptor first, RangeDescriptor second) => Begin(new ChangeClusterMap
     {
         BeginMerge = new()
         {
-            First = Record(RangeOf(key)), Second = Record(RangeOf(otherKey)), DropsHistory = true,
-            RequestId = ++_lastRequest,
+            First = Record(first), Second = Record(second), DropsHistory = true, RequestId = ++_lastRequest,
         },
     });
 

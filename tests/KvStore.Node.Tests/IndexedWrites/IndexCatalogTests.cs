@@ -52,6 +52,16 @@ public sealed class IndexCatalogTests
             Apply(new() { SetIndexProgress = new() { IndexId = index, Phase = IndexPhase.Ready } });
     }
 
+    [Fact]
+    public void A_recovery_that_has_lost_the_creation_of_an_index_does_not_reuse_its_id()
+    {
+        var survivor = _map;
+        var lost = new KeyspaceId(Create(ByEmail).Number);
+        _map = survivor.After(new QuorumRecovery([], 0), revisionsSkipped: 1000);
+        Assert.True(Create(ByEmail).Number > lost.Value);
+        Assert.True(KeyspaceRules.IsGone(_map, lost));
+    }
+
     [Theory]
     [InlineData(8, 256, 256, null)]
     [InlineData(9, 256, 256, nameof(RefusalCode.InvalidFieldCount))]

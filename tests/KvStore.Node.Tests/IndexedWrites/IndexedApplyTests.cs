@@ -2,6 +2,7 @@ using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.IndexedWrites.Accounts;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
@@ -99,6 +100,40 @@ public sealed class IndexedApplyTests : IDisposable
 
         Maintain(epoch: 2);
         Assert.Equal(CommandStatus.Ok, _group.Apply(session, 1, Put("acct/1", User("ann"))).Status);
+    }
+
+    [Fact]
+    public void A_record_counts_towards_the_work_of_a_command_once_per_index()
+    {
+        var keys = Enumerable.Range(0, 5).Select(i => $"acct/{i}").ToList();
+        foreach (var key in keys) _group.Apply(Put(key, $"\"{new string('x', 900_000)}\""));
+        Maintain(epoch: 1, [.. Enumerable.Repeat(ByEmail, 16)]);
+        var refused = ErrorOf(_group.Apply(Txn.Command(Txn.Of(Txn.DeleteInterval("acct/", "acct0")))));
+        Assert.Matches("index entries.*indexed records.*delete fewer keys", refused.Message);
+        Assert.Equal("4", _group.Apply(Txn.Command(Txn.Of(Txn.DeleteInterval(keys[1], "acct0")))).Response().Texts());
+    }
+
+    [Fact]
+    public void The_indexed_keys_of_an_ended_lease_are_skipped_only_once()
+    {
+        var (ended, lease, visits) = (new EndedLeases(), new Lease(new LeaseId(1), 0, isOwn: true), 0);
+        for (byte i = 0; i < 100; i++) lease.Attach(new AttachedKey(KeyspaceId.Default, new[] { i }));
+        ended.Add(lease);
+        for (var i = 0; i < 3; i++) Assert.Empty(ended.KeysToDelete(10, _ => ++visits > 0, _ => false));
+        Assert.Equal(100, visits);
+    }
+
+    [Fact]
+    public void The_key_of_an_ended_lease_is_deleted_in_apply_once_it_is_no_longer_indexed()
+    {
+        Maintain(epoch: 1, ByEmail);
+        var lease = _group.Apply(new GroupCommand { GrantLease = new() { TimeToLiveUs = 600_000_000 } }).Single().Id;
+        _group.Apply(new Command { Put = new() { Key = Bytes("acct/1"), Value = Bytes("1"), Lease = lease } });
+        _group.Apply(new GroupCommand { RevokeLease = new() { Lease = lease } });
+        Assert.Equal("1", _group.Get("acct/1"));
+        Maintain(epoch: 2);
+        _group.Apply(new GroupCommand { AdvanceLeases = new() });
+        Assert.Null(_group.Get("acct/1"));
     }
 
     [Fact]

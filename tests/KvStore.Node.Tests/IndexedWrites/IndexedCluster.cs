@@ -51,6 +51,31 @@ internal sealed class IndexedCluster : MovingCluster
 
     public CommandResult Send(Command command) => SendAll(command)[0];
 
+    /// <summary>Moves the first range of an index, or its part from a key on.</summary>
+    public void Move(KeyspaceId index, GroupId target, byte[] from)
+    {
+        World.RunUntil(() => World.Map.FindIndex(index) is not null, Enough);
+        var range = World.Map.Resolve(index, default)!;
+        var id = ChangeMap(new()
+        {
+            BeginHandOff = new()
+            {
+                Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, TargetGroup = target.Value,
+                Part = from.Length == 0 ? HandOffPart.Whole : HandOffPart.Upper, SplitKey = ByteString.CopyFrom(from),
+            },
+        }).Id;
+        World.RunUntil(() => World.Map.FindHandOff(id) is not null, Enough);
+        Assert.Equal(HandOffPhase.Committed, End(World.Map.FindHandOff(id)!));
+    }
+
+    /// <summary>Makes one group unavailable by discarding the messages between its replicas.</summary>
+    public void Isolate(GroupId group) => World.Network.Filter = (_, _, frame) =>
+    {
+        foreach (var message in frame.Messages.Where(each => each.GroupId == group.Value).ToList())
+            frame.Messages.Remove(message);
+        return true;
+    };
+
     /// <summary>Asserts that both indexes have exactly the entries of the records, and returns the addresses.</summary>
     public string AssertExact()
     {
@@ -86,20 +111,4 @@ internal sealed class IndexedCluster : MovingCluster
 
     private KeyspaceId Create(IndexDefinition definition) =>
         new(ChangeMap(new() { CreateIndex = new() { Definition = definition } }).Id);
-
-    private void Move(KeyspaceId index, GroupId target, byte[] from)
-    {
-        World.RunUntil(() => World.Map.FindIndex(index) is not null, Enough);
-        var range = World.Map.Resolve(index, default)!;
-        var id = ChangeMap(new()
-        {
-            BeginHandOff = new()
-            {
-                Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, TargetGroup = target.Value,
-                Part = from.Length == 0 ? HandOffPart.Whole : HandOffPart.Upper, SplitKey = ByteString.CopyFrom(from),
-            },
-        }).Id;
-        World.RunUntil(() => World.Map.FindHandOff(id) is not null, Enough);
-        Assert.Equal(HandOffPhase.Committed, End(World.Map.FindHandOff(id)!));
-    }
 }

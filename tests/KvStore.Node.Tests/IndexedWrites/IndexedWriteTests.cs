@@ -1,3 +1,4 @@
+using KvStore.Node.Locks;
 using KvStore.Node.Peer;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.Node.Tests.StateMachine.Transactions;
@@ -5,6 +6,8 @@ using KvStore.Node.Writes;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.IndexedWrites.Accounts;
@@ -186,6 +189,85 @@ public sealed class IndexedWriteTests
         cluster.Call(cluster.OtherGroup("acct/"), new() { RevokeLease = new() { Lease = lease } });
         cluster.World.RunUntil(() => cluster.Machine(cluster.Records.Group).Leases.Count == 0, MovingCluster.Enough);
         Assert.Empty(cluster.AssertExact());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_fenced_write_changes_its_entries_only_while_its_token_holds_the_lock(bool isApart)
+    {
+        using var cluster = new IndexedCluster(seed: 9, isApart);
+        var (world, locks) = (cluster.World, cluster.World.Nodes[0].Node.Locks);
+        var home = world.Map.Resolve(KeyspaceId.System, LockKeys.KeyOf("l"))!.Group;
+        var lease = new LeaseId(cluster.Call(home, new() { GrantLease = new() { TimeToLiveUs = 600_000_000 } }).Id);
+        var (claim, release) = (new TaskCompletionSource<ulong>(), new TaskCompletionSource<bool>());
+        locks.Acquire(new LockAcquisition("l", lease), world.SoonEnough, (held, _) => claim.SetResult(held.Token));
+        var fence = new Fence { Lock = "l", Token = world.Run(claim.Task) };
+        Assert.Equal(CommandStatus.Ok, cluster.Send(new(Put("acct/1", User("x", "a"))) { Fence = fence }).Status);
+
+        locks.Release("l", fence.Token, world.SoonEnough, (released, _) => release.SetResult(released));
+        Assert.True(world.Run(release.Task));
+        var next = new TaskCompletionSource();
+        locks.Acquire(new LockAcquisition("l", lease), world.SoonEnough, (_, _) => next.SetResult());
+        world.Run(next.Task);
+        Assert.Equal(CommandStatus.Fenced, cluster.Send(new(Put("acct/1", User("y", "b"))) { Fence = fence }).Status);
+        Assert.Equal("x=1", cluster.AssertExact());
+    }
+
+    [Fact]
+    public void Merged_ranges_of_records_and_of_entries_keep_their_indexes()
+    {
+        using var cluster = new IndexedCluster(seed: 10, isApart: true);
+        Assert.Equal(HandOffPhase.Committed, cluster.End(cluster.Begin("acct/", splitKey: "acct0")));
+        cluster.SendAll(Put("acct/1", User("ann", "a")), Put("acct/2", User("zoe", "a")));
+        cluster.End(cluster.Begin("acct/", target: cluster.RangeOf("acct0").Group));
+        Assert.Equal(HandOffPhase.Committed, cluster.End(cluster.BeginMerge("acct/", "acct0")));
+        cluster.Move(cluster.Email, Entries()[1].Group, from: []);
+        Assert.Equal(HandOffPhase.Committed, cluster.End(cluster.BeginMerge(Entries()[0], Entries()[1])));
+
+        Assert.All(cluster.SendAll(Put("acct/3", User("ann")), Put("acct/4", User("zoe"))),
+            result => Assert.Equal(NodeErrorReason.UniqueViolation, ErrorOf(result).Reason));
+        cluster.Send(Put("acct/2", User("pat", "b")));
+        Assert.Equal("ann=1 pat=2", cluster.AssertExact());
+
+        List<RangeDescriptor> Entries() => [.. cluster.World.Map.Ranges.Where(each => each.Keyspace == cluster.Email)];
+    }
+
+    [Fact]
+    public void A_drop_that_one_group_delays_does_not_block_the_writes_in_the_others()
+    {
+        using var cluster = new IndexedCluster(seed: 11, isApart: true);
+        cluster.Isolate(cluster.World.Map.Ranges.Last(range => range.Keyspace == cluster.Email).Group);
+        cluster.ChangeMap(new() { DropKeyspace = new() { KeyspaceId = cluster.Email.Value } });
+        cluster.World.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal(CommandStatus.Ok, cluster.Send(Put("acct/1", User("ann"))).Status);
+        Assert.Equal(IndexState.Dropping, cluster.World.Map.FindIndex(cluster.Email)?.State);
+    }
+
+    [Fact]
+    public void An_unavailable_index_delays_only_the_expiry_of_its_own_records()
+    {
+        using var cluster = new IndexedCluster(seed: 12, isApart: true);
+        cluster.ChangeMap(new() { CreateIndex = new() { Definition = new(ByEmail) { Prefix = Bytes("b/") } } });
+        var (world, machine) = (cluster.World, cluster.Machine(cluster.Records.Group));
+        world.RunUntil(() => machine.Indexes.Of(KeyspaceId.Default).Length == 3, MovingCluster.Enough);
+        cluster.SendAll(PutWith("acct/1", User("ann", "a"), ttl: 1000), PutWith("b/1", User("bob"), ttl: 1000));
+        cluster.Isolate(world.Map.Resolve(cluster.Tag, default)!.Group);
+        world.RunFor(TimeSpan.FromSeconds(2));
+        Assert.Equal(1, machine.Owned.Find(cluster.Records.Id)!.Store.Keys);
+    }
+
+    [Fact]
+    public void A_batch_runs_no_command_on_a_key_after_one_that_the_caller_may_retry()
+    {
+        using var cluster = new IndexedCluster(seed: 13, isApart: false);
+        var batch = VirtualBatch.Of(cluster.Records, cluster.World.SoonEnough, session: null,
+            Put("acct/1", "1"), Put("acct/1", "2"), Put("acct/2", "3"));
+        var answers = new Queue<CommandStatus>([CommandStatus.ResourceExhausted, CommandStatus.Ok, CommandStatus.Ok]);
+        new SplitBatch(batch, [.. Enumerable.Repeat(new CommandResult(CommandStatus.NeedsCoordinator, default), 3)],
+            cluster.World.Nodes[0].Node.Calls, write => write.Applied([new(answers.Dequeue(), default)])).RunWave();
+        Assert.Equal([CommandStatus.ResourceExhausted, CommandStatus.KeyLocked, CommandStatus.Ok],
+            cluster.World.Run(batch.Done).Select(result => result.Status));
     }
 
     [Fact]
