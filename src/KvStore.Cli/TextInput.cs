@@ -7,14 +7,16 @@ namespace KvStore.Cli;
 
 /// <summary>
 /// The reader of every text that kvctl takes from standard input. While the input is being read, it removes a byte
-/// order mark, converts UTF-16 and UTF-32 to UTF-8, and replaces every CRLF or CR with LF. Other bytes are returned
-/// unchecked, because scripts may contain binary keys and values.
+/// order mark, converts UTF-16 and UTF-32 to UTF-8, and replaces each CR before the first LF with LF. Other bytes are
+/// returned unchecked, because scripts may contain binary keys and values. That includes every later CR, which is
+/// either data or white space at the end of a line.
 /// </summary>
 internal sealed class TextInput(Stream input)
 {
     private Stream? _content;
     private Encoding? _declared;
     private bool _followsCarriageReturn;
+    private bool _hasLineFeed;
 
     /// <summary>Returns the number of bytes read, which is 0 at the end of the input.</summary>
     /// <exception cref="TextInputException">The input contradicts its byte order mark, or needs one.</exception>
@@ -36,14 +38,15 @@ internal sealed class TextInput(Stream input)
     /// <summary>Converts the line ends in place, and returns the new length.</summary>
     private int ConvertLineEnds(Span<byte> text)
     {
-        if (!_followsCarriageReturn && !text.Contains((byte)'\r')) return text.Length;
-        var length = 0;
-        foreach (var next in text)
+        var (read, length) = (0, 0);
+        while (!_hasLineFeed && read < text.Length)
         {
+            var next = text[read++];
             if (next != '\n' || !_followsCarriageReturn) text[length++] = next == '\r' ? (byte)'\n' : next;
-            _followsCarriageReturn = next == '\r';
+            (_followsCarriageReturn, _hasLineFeed) = (next == '\r', next == '\n');
         }
-        return length;
+        text[read..].CopyTo(text[length..]);
+        return length + text.Length - read;
     }
 
     private async Task<Stream> OpenAsync(CancellationToken cancellationToken)

@@ -236,9 +236,18 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_line_end_may_be_split_between_two_reads()
     {
-        var (input, buffer, text) = (new TextInput(new MemoryStream("a\r\n\r\rb\n"u8.ToArray())), new byte[1], "");
+        var (input, buffer, text) = (new TextInput(new MemoryStream("a\r\rb\r\nc\n"u8.ToArray())), new byte[1], "");
         while (await input.ReadAsync(buffer, default) > 0) text += (char)buffer[0];
-        Assert.Equal("a\n\n\nb\n", text);
+        Assert.Equal("a\n\nb\nc\n", text);
+    }
+
+    [Theory]
+    [InlineData("txn")]
+    [InlineData("shell")]
+    public async Task A_carriage_return_in_a_quoted_value_is_data(string command)
+    {
+        await CliRun.OfBytesAsync([command], node.Endpoint, Encoding.UTF8.GetBytes($"\nput quoted '{command}\r1'\n"));
+        Assert.Equal($"{command}\r1\n", (await CliRun.OfAsync(["get", "quoted"], node.Endpoint)).Output);
     }
 
     [Fact]

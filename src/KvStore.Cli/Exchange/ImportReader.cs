@@ -51,7 +51,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
             }
             if (length < 0) length = Left.Length;
             // Most inputs have one object per line, which needs no separate search for its end.
-            if (Left[..length].Trim(" \t"u8) is [(byte)'{', ..] and not [.., (byte)'}'])
+            if (Left[..length].Trim(" \t\r"u8) is [(byte)'{', ..] and not [.., (byte)'}'])
             {
                 while ((length = LengthOfObject()) == 0) await FillAsync(cancellationToken);
             }
@@ -71,7 +71,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
     private bool? IsDump()
     {
         // Blank lines are consumed one by one, so that errors name the right line.
-        if (Left.TrimStart(" \t"u8).StartsWith("\n"u8)) return false;
+        if (Left.TrimStart(" \t\r"u8).StartsWith("\n"u8)) return false;
         var reader = new Utf8JsonReader(Left, isFinalBlock: false, default);
         try
         {
@@ -103,7 +103,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
     private EntryLine? ReadObject(int length)
     {
         var line = _buffer.AsMemory(_start, length);
-        if (line.Span.Trim(" \t"u8).IsEmpty) return null;
+        if (line.Span.Trim(" \t\r"u8).IsEmpty) return null;
         return Parse("", () =>
         {
             using var json = JsonDocument.Parse(line);
@@ -116,7 +116,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
     private EntryLine? Step(DumpCursor answer)
     {
         JsonDocument? found = null;
-        var isArray = answer.IsArray || (answer.Count == 0 && Left.TrimStart(" \t\n"u8).StartsWith("["u8));
+        var isArray = answer.IsArray || (answer.Count == 0 && Left.TrimStart(" \t\r\n"u8).StartsWith("["u8));
         Consume(Parse(isArray ? "" : $"key {answer.Count + 1} of the etcd dump: ",
             () => answer.Read(Left, _hasEnded, out found)));
         if (found is null) return null;
