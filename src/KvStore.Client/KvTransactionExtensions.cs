@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Keys;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client;
@@ -28,6 +29,20 @@ public static class KvTransactionExtensions
     public static ValueTask<IKvTransactionContext> JoinAsync(this IKvOperations keys, IKvTransactionContext transaction,
         CancellationToken cancellationToken = default) => JoinedReaders.JoinAsync(keys,
         transaction ?? throw new ArgumentNullException(nameof(transaction)), "join", cancellationToken);
+
+    /// <summary>
+    /// Chooses the exception that <c>RunAsync</c> throws if a unique index refuses the commit of this attempt, so that
+    /// a library can report all duplicates with its own exception. The last call applies. It has no effect on an
+    /// application's own implementation of a transaction.
+    /// </summary>
+    public static void ReportDuplicatesAs(this IKvTransactionContext transaction,
+        Func<KvPreconditionFailedException, Exception> convert)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        ArgumentNullException.ThrowIfNull(convert);
+        if (JoinedReaders.WithoutPrefix(transaction) is ClientTransactionAttempt attempt)
+            attempt.ConvertDuplicate = convert;
+    }
 
     /// <inheritdoc cref="KvKeyspace.RunAsync"/>
     public static Task RunAsync(this IKvOperations keys, Func<IKvTransactionContext, Task> body,

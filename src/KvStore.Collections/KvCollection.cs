@@ -193,6 +193,7 @@ public sealed class KvCollection<T> where T : class
         await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
         await ReportDuplicateAsync(_writer.StoreAsync(transaction, record, existing, cancellationToken))
             .ConfigureAwait(false);
+        transaction?.ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
     }
 
     private async Task<bool> RemoveAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,

@@ -5,8 +5,7 @@ namespace KvStore.Collections;
 /// <summary>
 /// Two records would have the same value in a unique index or in the primary key. The call has written nothing, so the
 /// body of a transaction may catch this exception and continue. The cluster checks its indexes only when a transaction
-/// commits, and <c>RunAsync</c> then throws <see cref="KvPreconditionFailedException"/> with the reason
-/// <see cref="KvErrorReason.UniqueViolation"/> instead.
+/// commits. <c>RunAsync</c> then throws this exception if the body has stored a record through a collection.
 /// </summary>
 /// <param name="message">The message.</param>
 /// <param name="index">The name of the index, or null for the primary key.</param>

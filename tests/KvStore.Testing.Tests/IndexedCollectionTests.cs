@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using KvStore.Collections;
@@ -72,6 +74,42 @@ public sealed class IndexedCollectionTests(OneNode node)
     }
 
     [Fact]
+    public async Task AFloatInANullableStructIsFoundByItsOwnValue()
+    {
+        var byHours = KvIndex.On<Issue>("hours", i => i.Effort!.Value.Hours);
+        var issues = await BuildAsync(byHours);
+        await issues.PutAsync(new(1) { Effort = new(0.1f) });
+
+        Assert.Equal(1, await issues.CountAsync(byHours, new() { Equal = [0.1f] }));
+    }
+
+    [Fact]
+    public void APropertyWhoseValuesTheSerializerOmitsIsRefused()
+    {
+        var sparse = new KvJsonSerializer(new JsonSerializerOptions
+        {
+            DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, IgnoreReadOnlyProperties = true,
+        });
+        var keys = ClientWrapper.Of(_client, sparse);
+        KvIndex<Issue>[] refused = [KvIndex.On<Issue>("a", i => i.Previous), KvIndex.On<Issue>("a", i => i.Path)];
+
+        Assert.All(refused, index => Assert.Contains("omits",
+            Assert.Throws<KvInvalidArgumentException>(() => Collection(keys, index)).Message));
+        Assert.Null(Record.Exception(() => Collection(keys, BySlug, KvIndex.On<Issue>("a", i => i.Status))));
+    }
+
+    [Fact]
+    public async Task ACollectionWorksThroughAWrapperFromAnEarlierRelease()
+    {
+        var issues = Collection(ClientWrapper.Of(_client, _client.Serializer));
+        await issues.PutAsync(new(1));
+
+        await issues.DropIndexAsync("old");
+
+        Assert.Equal("1", Ids(await issues.ListAsync()));
+    }
+
+    [Fact]
     public async Task AMissingOrChangedIndexIsNoticed()
     {
         await RefusedAsync("Call BuildIndexesAsync", Collection(_client, BySlug).PutAsync(new(1)));
@@ -122,7 +160,20 @@ public sealed class IndexedCollectionTests(OneNode node)
 
         Assert.Equal(["3 4 of 2", "3 4 5 of 3"], seen);
         Assert.Equal("3 4 5", Ids(await issues.QueryAsync(ByLabel, query)));
-        var refusal = await RefusedAsync("slug", _client.RunAsync(tx => issues.PutAsync(tx, new(6, "3"))));
+    }
+
+    [Fact]
+    public async Task ADuplicateInATransactionHasTheExceptionOfTheApiThatWroteIt()
+    {
+        var issues = await BuildAsync(BySlug);
+        await issues.PutAsync(new(3, "3"));
+
+        var taken = await Assert.ThrowsAsync<KvUniqueViolationException>(
+            () => _client.RunAsync(tx => issues.PutAsync(tx, new(6, "3"))));
+        var refusal = await RefusedAsync("slug",
+            _client.RunAsync(tx => tx.Put(KvKey.Of("issues", 6), """{"short/name":"3"}""")));
+
+        Assert.Equal(("slug", "3"), (taken.Index, taken.Values.Single().AsString()));
         Assert.Equal((KvErrorReason.UniqueViolation, "slug", "[\"3\"]"), (refusal.Reason, refusal.Index, refusal.IndexValues));
     }
 

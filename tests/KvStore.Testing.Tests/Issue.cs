@@ -22,6 +22,10 @@ public sealed record Issue(int Id, [property: JsonPropertyName("short/name")] st
 
     public Details? More { get; init; }
 
+    public Estimate? Effort { get; init; }
+
+    public string Path => $"/issues/{Id}";
+
     [JsonIgnore]
     public string Title => $"#{Id}";
 
@@ -29,4 +33,6 @@ public sealed record Issue(int Id, [property: JsonPropertyName("short/name")] st
         new(keys, "issues", issue => [issue.Id], indexes);
 
     public sealed record Details(Guid Owner, DateTime Opened, DateOnly Due, decimal Cost, bool IsUrgent);
+
+    public readonly record struct Estimate(float Hours);
 }

@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using KvStore.Client;
 using KvStore.Client.Indexes;
@@ -44,6 +45,9 @@ internal sealed class IndexedProperties(Func<IKvSerializer, IndexedField[]> reso
             var property = contract.Properties.FirstOrDefault(
                     each => each.Get is not null && (each.AttributeProvider as MemberInfo)?.Name == member)
                 ?? throw Refusal($"the serializer does not store '{member}' as a JSON member");
+            if (IsOmitted(property, record.Options))
+                throw Refusal($"the serializer omits values of '{member}', whose records would be missing from the "
+                    + "index unless it has [JsonIgnore(Condition = JsonIgnoreCondition.Never)]");
             pointer += "/" + property.Name.Replace("~", "~0", StringComparison.Ordinal)
                 .Replace("/", "~1", StringComparison.Ordinal);
             contract = ContractOf(property, record.Options);
@@ -53,11 +57,14 @@ internal sealed class IndexedProperties(Func<IKvSerializer, IndexedField[]> reso
         var nameOfMember = MemberNamesOf(contract);
         var type = (nameOfMember is null ? TypeOf(contract.Type) : KvIndexFieldType.Text)
             ?? throw Refusal($"the type {contract.Type.Name} is not a type of an index field");
-        return new(new(pointer, type) { IsLowercase = original is not null, IsArray = isArray }, nameOfMember);
+        return new(new(pointer, type) { IsLowercase = original is not null, IsArray = isArray }, nameOfMember,
+            IsSingle: WithoutNullable(contract.Type) == typeof(float));
 
         IEnumerable<string> PathOf(Expression? expression) => expression switch
         {
             ParameterExpression => [],
+            MemberExpression { Member.Name: "Value", Expression: { } nullable }
+                when Nullable.GetUnderlyingType(nullable.Type) is not null => PathOf(nullable),
             MemberExpression access => PathOf(access.Expression).Append(access.Member.Name),
             _ => throw Refusal("the cluster indexes only stored properties, and cannot compute values"),
         };
@@ -65,6 +72,22 @@ internal sealed class IndexedProperties(Func<IKvSerializer, IndexedField[]> reso
         KvInvalidArgumentException Refusal(string cause) => new(
             $"The index '{index}' cannot have the field '{selector}', because {cause}. Store the value in a property "
             + $"of its own, or declare the field as a {nameof(KvIndexField)}.");
+    }
+
+    /// <summary>Whether the serializer leaves out values other than null, such as 0 or false.</summary>
+    private static bool IsOmitted(JsonPropertyInfo property, JsonSerializerOptions options)
+    {
+        var (member, type) = ((MemberInfo)property.AttributeProvider!, property.PropertyType);
+        var own = member.GetCustomAttribute<JsonIgnoreAttribute>(inherit: false)?.Condition;
+        if (own is null && property.Set is null && ContractOf(property, options).Kind != JsonTypeInfoKind.Enumerable
+            && (member is FieldInfo ? options.IgnoreReadOnlyFields : options.IgnoreReadOnlyProperties))
+            return true;
+        return (own ?? options.DefaultIgnoreCondition) switch
+        {
+            JsonIgnoreCondition.WhenWritingDefault => type.IsValueType && Nullable.GetUnderlyingType(type) is null,
+            JsonIgnoreCondition.WhenWriting => true,
+            _ => false,
+        };
     }
 
     /// <summary>Returns the contract of a property's type, with the converter that the property itself names.</summary>

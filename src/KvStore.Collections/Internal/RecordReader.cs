@@ -29,10 +29,16 @@ internal sealed class RecordReader<T>(IKvOperations keys, Schema<T> schema) wher
                 .ConfigureAwait(false);
         for (var taken = 1; ; taken++)
         {
+            IKvSnapshot? snapshot = null;
             try
             {
-                return await read(await keys.SnapshotAsync(ranges, null, cancellationToken).ConfigureAwait(false))
-                    .ConfigureAwait(false);
+                snapshot = await keys.SnapshotAsync(ranges, null, cancellationToken).ConfigureAwait(false);
+                return await read(snapshot).ConfigureAwait(false);
+            }
+            catch (Exception e) when (snapshot is null && e is NotSupportedException or KvPermissionDeniedException)
+            {
+                // A transaction also serves a wrapper without snapshots, and a user who may read only some records.
+                return await keys.RunAsync(transaction => read(transaction), cancellationToken).ConfigureAwait(false);
             }
             catch (KvCompactedException) when (taken < SnapshotsMax)
             {

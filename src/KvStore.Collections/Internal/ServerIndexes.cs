@@ -38,7 +38,16 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
     /// <summary>Lists the indexes first, which unlike a drop is not an error on a cluster without indexes.</summary>
     public async Task DropAsync(string name, CancellationToken cancellationToken)
     {
-        var stored = await keys.Indexes.ListAsync(schema.Records, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<KvIndexStatus> stored;
+        try
+        {
+            stored = await keys.Indexes.ListAsync(schema.Records, cancellationToken).ConfigureAwait(false);
+        }
+        catch (NotSupportedException) when (schema.ServerIndexes.Count == 0)
+        {
+            // An application's wrapper of a client that was written for 0.5.0 can only mean a client-side index.
+            return;
+        }
         if (stored.Any(index => index.Definition.Name == name && index.Definition.Prefix == schema.Records.Bytes))
             await keys.Indexes.DropAsync(schema.Records, name, cancellationToken).ConfigureAwait(false);
     }

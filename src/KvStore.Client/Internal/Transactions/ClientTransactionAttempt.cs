@@ -65,6 +65,9 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     /// <summary>A key that the body has read and then written outside this transaction, or null.</summary>
     public KvBytes? SelfConflict { get; private set; }
 
+    /// <summary>Creates the exception for a commit that a unique index has refused. Null keeps the refusal.</summary>
+    public Func<KvPreconditionFailedException, Exception>? ConvertDuplicate { get; set; }
+
     /// <summary>Records writes that the body makes outside this transaction.</summary>
     public void NoteWrites(IEnumerable<KvRange> written)
     {

@@ -95,7 +95,9 @@ internal sealed class TransactionRunner(RunSettings run)
         }
         catch (KvException e) when (error is null && MayResultFromStaleReads(e))
         {
-            error = ExceptionDispatchInfo.Capture(e);
+            error = ExceptionDispatchInfo.Capture(
+                e is KvPreconditionFailedException { Reason: KvErrorReason.UniqueViolation } duplicate
+                    ? attempt.ConvertDuplicate?.Invoke(duplicate) ?? e : e);
             isValid = await _calls.CommitAsync(attempt.Reads, null, null, _reservation).ConfigureAwait(false);
         }
         if (isValid) error?.Throw();
