@@ -5,6 +5,7 @@ using KvStore.Backup.Encryption;
 using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
+using KvStore.Backup.Standby;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Shared.Versions;
@@ -212,4 +213,6 @@ public sealed class KvBackupStore : IDisposable
 
     /// <summary>Closes the connections to the object store, if there are any.</summary>
     public void Dispose() => _storage.Dispose();
+
+    internal FollowedBackup ToFollowed() => new(_storage, _key);
 }

@@ -116,6 +116,7 @@ internal static class Kvctl
         group.Add(ImportCommand.Build(builder));
         group.Add(BackupCommand.Build(builder));
         group.Add(RestoreCommand.Build(builder));
+        group.Add(StandbyCommand.Build(builder));
         group.Add(EtcdCommand.Build(builder));
 
         group = new CommandGroup(root, "Coordinate applications");

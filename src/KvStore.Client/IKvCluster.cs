@@ -12,6 +12,10 @@ public interface IKvCluster
     [EditorBrowsable(EditorBrowsableState.Never)]
     History.IKvHistory History { get; }
 
+    /// <inheritdoc cref="KvCluster.Standby"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Standby.IKvStandby Standby => throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.MapAsync"/>
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default);
 

@@ -4,6 +4,7 @@ using KvStore.Client.Diagnostics;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
 using KvStore.Client.Migration;
+using KvStore.Client.Standby;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -27,6 +28,7 @@ public sealed class KvCluster : IKvCluster
         _direct = new SingleNodeCalls(dispatcher, client);
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
+        Standby = new StandbyCalls(client);
         Migrations = new KvMigrations(client);
         Diagnostics = new KvDiagnostics(dispatcher, client);
     }
@@ -37,6 +39,10 @@ public sealed class KvCluster : IKvCluster
     /// <summary>The change logs of the ranges, which continuous backup reads.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IKvHistory History { get; }
+
+    /// <summary>The calls with which the package KvStore.Backup runs a standby.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IKvStandby Standby { get; }
 
     /// <summary>The calls with which a keyspace is migrated from etcd.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

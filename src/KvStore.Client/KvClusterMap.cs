@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using KvStore.Client.History;
+using KvStore.Client.Standby;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -21,6 +22,9 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
 
     /// <summary>The replication factor of data groups. It is 0 at cluster version 1.</summary>
     public int ReplicasPerGroup { get; init; }
+
+    /// <summary>The role of the cluster, or null if it has always been a primary.</summary>
+    public KvClusterRole? Role { get; init; }
 
     /// <summary>The keyspaces, ordered by id. A node of release 0.2 lists none.</summary>
     public IReadOnlyList<KvKeyspaceInfo> Keyspaces { get; init; } = [];
@@ -48,6 +52,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
                 StringComparer.Ordinal)])
     {
         ReplicasPerGroup = (int)map.ReplicasPerGroup,
+        Role = map.Role is { } role ? KvClusterRole.From(role) : null,
         Keyspaces = [.. map.Keyspaces.Select(KvKeyspaceInfo.From)],
         DroppedKeyspaces = [.. map.DroppedKeyspaces.Select(KvDroppedKeyspace.From)],
         Recoveries = [.. map.Recoveries.Select(

@@ -70,6 +70,8 @@ public enum KvErrorReason
     IndexNotReady = 72,
     /// <summary>The prefix has no index of this name.</summary>
     IndexNotFound = 73,
+    /// <summary>The cluster is a standby or is read-only, so it refuses writes, leases and locks.</summary>
+    Standby = 80,
     /// <summary>The bearer token is not a valid JWT, or lacks a required claim.</summary>
     TokenMalformed = 100,
     /// <summary>The bearer token is larger than 16 KiB.</summary>

@@ -58,6 +58,7 @@ public sealed class KvNode : IDisposable
         Indexes = new IndexOperations(_replicas, Keyspaces, runtime.HandOffWaits, services.WallClock);
         IndexQueries = new IndexQueries(Indexes, ConsistentReads);
         IndexVerifier = new IndexVerifier(Indexes, ConsistentReads, Snapshots, Calls);
+        Standby = new StandbyOperations(_replicas, Calls, runtime.HandOffWaits);
         SpaceAlarms = new SpaceAlarms(_replicas);
         if (options.Scrub is { } scrub)
         {
@@ -218,6 +219,8 @@ public sealed class KvNode : IDisposable
     internal IndexQueries IndexQueries { get; }
 
     internal IndexVerifier IndexVerifier { get; }
+
+    internal StandbyOperations Standby { get; }
 
     internal KeyspaceOperations Keyspaces => _runtime.Keyspaces;
 

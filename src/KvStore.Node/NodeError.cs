@@ -80,6 +80,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         RefusalCode.IdempotencyKeyReused => NodeErrorReason.IdempotencyKeyReused,
         RefusalCode.ResultDiscarded => NodeErrorReason.ResultDiscarded,
         RefusalCode.Migrating => NodeErrorReason.Migrating,
+        RefusalCode.ClusterIsStandby or RefusalCode.ClusterIsReadOnly => NodeErrorReason.Standby,
         RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
         RefusalCode.UniqueViolation => NodeErrorReason.UniqueViolation,
         >= RefusalCode.RecordNotJson and <= RefusalCode.TooManyEntries => NodeErrorReason.NotIndexable,

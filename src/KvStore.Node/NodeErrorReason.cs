@@ -59,6 +59,8 @@ public enum NodeErrorReason
     TooManyPatchOperations = 49,
     /// <summary>The updates of a transaction would process more than 16 MiB.</summary>
     UpdatesTooLarge = 50,
+    /// <summary>The cluster is a standby or is read-only, so it refuses writes, leases and locks.</summary>
+    Standby = 80,
     /// <summary>Another record has the same values in a unique index.</summary>
     UniqueViolation = 70,
     /// <summary>An indexed value is not JSON, has a field of the wrong type, or exceeds a limit of entries.</summary>

@@ -36,6 +36,8 @@ public sealed record NodeOptions
     public int ReplicasPerGroup { get; init; } = 3;
     /// <summary>Whether a cluster that this node bootstraps starts with automatic balancing on.</summary>
     public bool BalanceNewCluster { get; init; }
+    /// <summary>Whether a cluster that this node bootstraps starts as a standby.</summary>
+    public bool BootstrapAsStandby { get; init; }
     /// <summary>The cluster version at which a new cluster starts at most. Simulations of upgrades lower it.</summary>
     internal uint FirstClusterVersionMax { get; init; } = ClusterVersions.Newest;
     /// <summary>The maximum size of a value that an atomic update computes while this node leads the group.</summary>

@@ -9,6 +9,9 @@ internal static class CallHeaders
     /// <summary>Trailer: the node refused the request because it belongs to another cluster.</summary>
     public const string OtherCluster = "kvstore-other-cluster";
 
+    /// <summary>Trailer: the id of the answering cluster, which has replaced the one that the request names.</summary>
+    public const string Successor = "kvstore-successor";
+
     /// <summary>
     /// Request header of a watch stream: the id of the group that serves all watches of the stream. A node that has no
     /// replica of that group relays the stream to another node.

@@ -53,7 +53,7 @@ internal sealed class ClientApi : IDisposable
         Pipeline = new RequestPipeline(
             _streams,
             _etcd.Calls,
-            new ClusterIdCheck(Convert.ToHexStringLower(node.ClusterId.Span)),
+            new ClusterIdCheck(Convert.ToHexStringLower(node.ClusterId.Span), () => node.Map?.Role?.PredecessorIds),
             new CallerStage(access.Gate, access.Callers, _etcd.Callers),
             new ThrottledRequests(access.Gate),
             _etcd.RequireLeader,
@@ -85,6 +85,7 @@ internal sealed class ClientApi : IDisposable
             Protocol.V1.Lease.BindService(
                 new LeaseService(node, ranges, router, limits, access.Leases, renewals, time)),
             Protocol.V1.Backup.BindService(new BackupService(node, ranges, router, time)),
+            Protocol.V1.Standby.BindService(new StandbyService(node, time)),
             Protocol.V1.Cluster.BindService(cluster),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),

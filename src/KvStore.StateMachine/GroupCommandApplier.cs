@@ -16,6 +16,7 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Reconciliation;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Standby;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
@@ -56,6 +57,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public required EtcdRevisions EtcdRevisions { get; init; }
     public required KeyspaceCommands Keyspaces { get; init; }
     public required MigrationCommands Migrations { get; init; }
+    public required StandbyCommands Standby { get; init; }
     public required PreparedTransactionTable Parts { get; init; }
     public required ParticipantCommands ParticipantCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
@@ -80,6 +82,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
 
     public CommandResult Apply(GroupCommand command)
     {
+        if (RefusedWrites.Check(entry, command) is { } closed) return closed;
         switch (command.CommandCase)
         {
             case GroupCommand.CommandOneofCase.OpenSession:
@@ -117,6 +120,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return Keyspaces.Drop(command.DropRanges);
             case GroupCommand.CommandOneofCase.Migrate:
                 return Migrations.Apply(command.Migrate, _index);
+            case GroupCommand.CommandOneofCase.AdoptRole:
+                return Standby.Adopt(command.AdoptRole);
+            case GroupCommand.CommandOneofCase.Replicate:
+                return Standby.Apply(command.Replicate);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;
@@ -209,6 +216,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private CommandResult CreateRange(CreateRange command)
     {
         if (command.Range is null) return Refused;
+        Standby.Adopt(command.Role);
         var range = RangeDescriptorCodec.FromRecord(command.Range);
         if (ranges.Contains(range.Id)) return Unchanged;
         if (Keyspaces.IsDropped(range.Keyspace)) return Refused;

@@ -19,6 +19,7 @@ using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Reconciliation;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Standby;
 using KvStore.StateMachine.Transactions;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
@@ -102,13 +103,15 @@ public sealed class GroupStateMachine
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
         _reconciler.Restore(state.Reconciliation);
-        var expiry = new ExpiryCommands(_ranges, records, Expiries);
+        var expiry = new ExpiryCommands(_ranges, records, Expiries, Role);
+        var standby = new StandbyCommands(_ranges, new ReplacementLeases(_leases), records, _hash, _entry);
+        Role.Record = state.Role;
         var sessionTransfer = new SessionTransfer(_sessions);
         var release = new RangeCleanup(Parts, _leases, sessionTransfer);
         _handOffs = new HandOffCommands(group, _ranges, _leases, Expiries, _hash,
             new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer, release,
                 new RangeMerge(_ranges, sessionTransfer, _entry), _entry),
-            new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry), _entry);
+            new HandOffTarget(group, _ranges, _leases, sessionTransfer, standby, _hash, _entry), _entry);
         _handOffs.Restore(state.HandOffs);
         Keyspaces.Restore(state);
         _groupCommands =
@@ -121,6 +124,7 @@ public sealed class GroupStateMachine
                     _handOffs, Indexes, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash, _entry),
+            Standby = standby,
                 ParticipantCommands = new ParticipantCommands(_ranges, Parts, shares, _rangeCommands, expiry,
                     leaseCommands, _entries, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
@@ -158,6 +162,8 @@ public sealed class GroupStateMachine
     internal IndexTable Indexes => _entry.Indexes;
 
     internal ExpiredRecords ExpiredRecords { get; }
+
+    internal GroupRole Role => _entry.Role;
     /// <summary>
     /// The range split, move or merge that the group takes part in. Immutable; safe to read from any thread.
     /// </summary>
@@ -243,6 +249,7 @@ public sealed class GroupStateMachine
         Commits.Capture(state);
         Keyspaces.Capture(state);
         state.Indexes.AddRange(Indexes.All);
+        state.Role = Role.Record;
         state.Reconciliation = _reconciler.Capture();
         state.HandOffs = _handOffs.Capture();
         state.RetiredRanges.AddRange(_ranges.Retired.Select(id => id.Value));

@@ -75,6 +75,7 @@ internal enum StateChangeKind : byte
     LeaseKeyspace = 132,
     LeasesExtended = 133,
     IndexesSet = 220,
+    RoleAdopted = 240,
 }
 
 /// <summary>

@@ -12,6 +12,7 @@ internal static class ValueChecks
         ("storage.size=20", "/storage/size"), ("resources.limits.memory=512m", "/resources/limits/memory"),
         ("tls.certManager.enabled=true", "/issuerRef/name"), ("backup.location=/tmp/x", "/backup/location"),
         ("backup.location=s3://bucket", "/backup/environmentSecret"), ("backup.every=2h", "/backup/every"),
+        ("standby.enabled=true", "/standby/location"),
         ("topology.zones={a},topology.zoneLabel=", "/topology/zoneLabel"),
         ("settings.Datadirectory=/tmp", "Datadirectory"), ("resources.limits.memory=128Mi", "/resources/limits/memory"),
     ];
@@ -26,6 +27,7 @@ internal static class ValueChecks
             + "tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca,backup.location=s3://bucket/kv,"
             + "backup.environmentSecret=s3,backup.keySecret=key,backup.caSecret=ca,"
             + "encryption.keySecret=new,encryption.previousKeySecret=old",
+        "standby.enabled=true,standby.location=s3://bucket/kv,standby.delay=1h,backup.environmentSecret=s3",
     ];
 
     public static async Task RunAsync()

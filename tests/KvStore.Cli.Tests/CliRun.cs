@@ -13,14 +13,14 @@ internal sealed partial record CliRun(int ExitCode, byte[] OutputBytes, string E
         OfBytesAsync(args, endpoints, Encoding.UTF8.GetBytes(input), environment);
 
     public static async Task<CliRun> OfBytesAsync(string[] args, string? endpoints, byte[] input,
-        Dictionary<string, string>? environment = null)
+        Dictionary<string, string>? environment = null, CancellationToken interrupted = default)
     {
         var output = new MemoryStream();
         var error = new StringWriter();
         using var console =
             new CliConsole(output, TextWriter.Synchronized(error), new MemoryStream(input),
                 name => name == "KVCTL_ENDPOINTS" ? endpoints : environment?.GetValueOrDefault(name));
-        var code = await Kvctl.RunAsync(args, console);
+        var code = await Kvctl.RunAsync(args, console, interrupted);
         return new CliRun(code, output.ToArray(), ProgressLine().Replace(error.ToString(), ""));
     }
 

@@ -12,15 +12,6 @@ start_cluster
 source_port=$((base_port + 3)) forwarded_port=$((base_port + 5))
 source=http://127.0.0.1:$source_port
 
-# The forwarder takes the place of a load balancer. Its process group holds the connections.
-forward_to() {
-  setsid socat TCP-LISTEN:$forwarded_port,bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay \
-    TCP:127.0.0.1:"$1",nodelay 2>>socat.log &
-  forwarder=$!
-}
-disconnect() { kill -- -$forwarder; wait $forwarder || true; }
-
-is_cached() { k get --raw "/api/v1/$1?resourceVersion=0" | grep "\"name\":\"$2\""; }
 initializations() { k get --raw /metrics | grep '^apiserver_watch_cache_initializations_total' | sort; }
 migrate() { "$kvctl" etcd migrate --from $source "$@"; }
 

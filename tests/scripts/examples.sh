@@ -66,6 +66,7 @@ while read -r example; do
     "kvctl role add "*) secured "kvctl role delete app && $example" ;;
     "kvctl user "* | "kvctl role "*) secured "$example" ;;
     "kvctl kubernetes "*) continue ;; # These run only in pods, as chart.sh does.
+    "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster, which the drill in manual.sh has.
     "kvctl queue "*) run "kvctl put queue/mails/sequence 0"; run "$example" ;;
     "kvctl watch "*) written "$example" ;;
     "kvctl elect leader "*) interrupted "kvctl elect scheduler somebody" run "$example" ;;

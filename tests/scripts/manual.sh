@@ -27,7 +27,7 @@ ip link set lo up
 home=$(mktemp -d)
 checkout=$home/kvstore
 mkdir -p "$checkout" "$home/bin"
-trap 'for cluster in .kvstore regions-demo; do "$kvctl" local down --wipe --directory "$checkout/$cluster" >/dev/null 2>&1 || true; done; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
+trap 'for cluster in .kvstore regions-demo standby; do "$kvctl" local down --wipe --directory "$checkout/$cluster" >/dev/null 2>&1 || true; done; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 # tools/up stores its data in the checkout, so the commands run in a temporary one that links to the real files.
 for entry in "$root"/* "$root"/.[a-z]*; do
   case $(basename "$entry") in .git|.kvstore|.bench*) ;; *) ln -s "$entry" "$checkout/" ;; esac

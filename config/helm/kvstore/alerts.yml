@@ -231,6 +231,15 @@ groups:
         annotations:
           summary: "A continuous backup is configured, but none has started."
           runbook: docs/operating/monitoring.md#kvstorebackupmissing
+      - alert: KvStoreStandbyBehind
+        # A standby without a full backup has applied nothing, so this also fires if its follower never started. For a
+        # standby with --delay, add the delay to the threshold.
+        expr: min(kvstore_standby_lag_seconds) > 5 * 60
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The standby is more than five minutes behind, or has no full backup."
+          runbook: docs/operating/monitoring.md#kvstorestandbybehind
       - alert: KvStoreBackupHoldsHistory
         expr: max by (backup) (kvstore_backup_held_bytes / ignoring (backup, range) group_left kvstore_backup_held_bytes_max) > 0.5
         for: 1m

@@ -122,6 +122,16 @@ backup:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 1Gi }
 
+# A standby follows the backup of another cluster (docs/operating/standby.md). Its follower replaces the backup's
+# container, and uses backup.keySecret, backup.environmentSecret and backup.caSecret. After a promotion, disable it,
+# which starts the cluster's own backup in backup.location.
+standby:
+  enabled: false
+  # The location of the primary's backup, as s3://BUCKET/PATH.
+  location: ""
+  # How far the standby stays behind on purpose, such as 1h.
+  delay: ""
+
 # With `auto`, these objects are created if the Prometheus Operator is installed.
 monitoring:
   serviceMonitor: auto

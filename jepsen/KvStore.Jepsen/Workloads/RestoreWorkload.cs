@@ -19,7 +19,7 @@ internal sealed class RestoreWorkload(IWorkload load, Func<IKvReader, string, Ta
     private const int RecoveryPointsMax = 8;
 
     /// <summary>The tolerated error in converting the wall clock to the recorder's clock, in nanoseconds.</summary>
-    private const long ClockTolerance = 50_000_000;
+    public const long ClockTolerance = 50_000_000;
 
     private WorkloadContext _site = null!;
     private BackgroundBackups? _backups;

@@ -4,6 +4,7 @@ using KvStore.Jepsen.Workloads.EtcdApi;
 using KvStore.Jepsen.Workloads.HttpApi;
 using KvStore.Jepsen.Workloads.Indexes;
 using KvStore.Jepsen.Workloads.Liveness;
+using KvStore.Jepsen.Workloads.Standby;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -55,6 +56,10 @@ internal static class WorkloadList
         new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
             () => new RestoreWorkload(new CrossBankWorkload(),
                 (reader, prefix) => Bank.ScanAsync(reader, [KvRange.Prefix(prefix)])), BankHistory.Judge),
+        new("bank-standby", "cross-bank with a standby, which is promoted by force and audited",
+            () => new StandbyWorkload(StandbyWorkload.Takeover.Forced), BankHistory.Judge),
+        new("bank-switchover", "cross-bank with a standby, which takes over by a switchover and is audited",
+            () => new StandbyWorkload(StandbyWorkload.Takeover.Planned), BankHistory.Judge),
         new("updates", "bounded increments of a stock, each with a numbered put in a ledger",
             () => new UpdatesWorkload(), UpdatesHistory.Judge),
         new("updates-restore", "updates with full and continuous backups, which are restored and audited",

@@ -2,6 +2,7 @@ using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
+using KvStore.Backup.Standby;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 
@@ -78,6 +79,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
             await CloseAsync().ConfigureAwait(false);
         }
         var log = _log ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
+        await PromotionMarker.RequireNoneAsync(storage, log.Last.ClusterId, cancellationToken).ConfigureAwait(false);
         log.HasFullBackup = _monitor.Base is not null;
         try
         {

@@ -149,6 +149,6 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
             .Where(file => file.Length > Digits && file[..Digits].All(char.IsAsciiDigit))
             .ToLookup(file => long.Parse(file.AsSpan(0, Digits), CultureInfo.InvariantCulture));
 
-    private KvBackupException OutOfSequence(long number) =>
+    public KvBackupException OutOfSequence(long number) =>
         Corruption.Of(Files.PathOf(ManifestName(number)), "it does not continue the previous segment");
 }

@@ -21,6 +21,9 @@ internal sealed class SegmentLines
     /// <summary>The users and roles, or null if they did not change.</summary>
     public byte[]? Users { get; private set; }
 
+    /// <summary>Whether changes were left out because they do not precede the recovery point.</summary>
+    public bool HasLater { get; private set; }
+
     public static void Write(BackupFileWriter file, ulong range, KvChange change, DateTimeOffset now)
     {
         var json = file.BeginLine();
@@ -57,11 +60,24 @@ internal sealed class SegmentLines
         Func<LogRange, RecoveryPointFilter> cutOf, long usersBefore)
     {
         var bases = RangeLayouts.Overlaps(segment.Ranges, full.Ranges).ToLookup(pair => pair.One, pair => pair.Other);
-        var ranges = segment.Ranges.DistinctBy(range => range.Range)
-            .ToDictionary(range => range.Range,
-                range => (new BaseRevisions(range.Keyspace, bases[range]), cutOf(range)));
+        return Read(content, key, segment, range => (new BaseRevisions(range.Keyspace, bases[range]), cutOf(range)),
+            from: long.MinValue, usersBefore);
+    }
+
+    /// <summary>
+    /// Reads the writes from one Unix second until before another, and the users if they precede the latter.
+    /// </summary>
+    /// <exception cref="KvBackupException">The content is invalid.</exception>
+    public static SegmentLines ReadBetween(BackupFileContent content, BackupKey? key, SegmentManifest segment,
+        long from, long before) =>
+        Read(content, key, segment, range => (new BaseRevisions(range.Keyspace, []), new(before)), from, before);
+
+    private static SegmentLines Read(BackupFileContent content, BackupKey? key, SegmentManifest segment,
+        Func<LogRange, (BaseRevisions, RecoveryPointFilter)> filterOf, long from, long usersBefore)
+    {
+        var ranges = segment.Ranges.DistinctBy(range => range.Range).ToDictionary(range => range.Range, filterOf);
         var lines = new SegmentLines();
-        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, usersBefore)))
+        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, from, usersBefore)))
             if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
         return lines;
     }
@@ -71,17 +87,20 @@ internal sealed class SegmentLines
     /// object.
     /// </summary>
     private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, (BaseRevisions, RecoveryPointFilter)> ranges,
-        long usersBefore)
+        long from, long usersBefore)
     {
         if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));
         else if (json.TryGetProperty("users", out var users))
         {
             if (json.GetProperty("second").GetInt64() < usersBefore) Users = users.GetBytesFromBase64();
+            else HasLater = true;
         }
         else
         {
             var (range, cut) = ranges[json.GetProperty("range").GetUInt64()];
-            if (!cut.Includes(json.GetProperty("second").GetInt64())) return null;
+            var second = json.GetProperty("second").GetInt64();
+            HasLater |= !cut.Includes(second);
+            if (second < from || !cut.Includes(second)) return null;
             var entry = BackupEntry.Read(json, range.Keyspace);
             if (json.GetProperty("revision").GetUInt64() > range.Of(entry.Key)) return entry;
         }

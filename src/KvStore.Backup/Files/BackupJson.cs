@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Standby;
 
 namespace KvStore.Backup.Files;
 
@@ -10,4 +11,6 @@ namespace KvStore.Backup.Files;
 [JsonSerializable(typeof(BackupLease))]
 [JsonSerializable(typeof(KeyspaceSet))]
 [JsonSerializable(typeof(SegmentManifest))]
+[JsonSerializable(typeof(StandbyPosition))]
+[JsonSerializable(typeof(PromotionMarker))]
 internal sealed partial class BackupJson : JsonSerializerContext;

@@ -47,6 +47,8 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
 
     public ulong IdOf(string name) => Live.Find(keyspace => keyspace.Name == name)?.Id ?? 0;
 
+    public bool Has(StoredKeyspace keyspace) => Live.Exists(keyspace.IsSame);
+
     /// <summary>
     /// Whether the given ranges contain all writes, from the first one on, of every keyspace whose id is greater than
     /// <paramref name="lastId"/>.

@@ -48,6 +48,9 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
                 : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
         };
 
+    /// <summary>Whether both definitions describe the same keyspace, possibly at different times.</summary>
+    public bool IsSame(StoredKeyspace other) => (Id, Name) == (other.Id, other.Name);
+
     public KvKeyspaceOptions ToOptions() => new()
     {
         Sharding = (KvSharding)Array.IndexOf(Modes, Sharding), QuotaBytes = QuotaBytes == 0 ? null : QuotaBytes,

@@ -301,14 +301,14 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
                     place.Keys.Start.Length > 0 ? place.Keys.Start : "\0", cancellationToken)
                     .ConfigureAwait(false)).Value);
             }
-            catch (KvResourceExhaustedException)
+            catch (KvException e) when (e is KvResourceExhaustedException or { Reason: KvErrorReason.Standby })
             {
                 // The group cannot grant another lease, so use the id of its newest live lease instead. That id may be
                 // lower than the newest one issued, which is harmless because a restored cluster skips billions of ids.
                 var live = await cluster.ListLeasesAsync(place.Group, cancellationToken).ToListAsync(cancellationToken)
                     .ConfigureAwait(false);
-                if (live.Count == 0) throw;
-                granted.Add(live.Max(lease => lease.Value));
+                if (live.Count == 0 && e.Reason != KvErrorReason.Standby) throw;
+                granted.Add(live.Select(lease => lease.Value).DefaultIfEmpty().Max());
             }
         }
     }

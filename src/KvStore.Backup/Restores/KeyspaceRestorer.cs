@@ -22,7 +22,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     {
         List<string> missing =
         [
-            .. Selected(source, target).Select(keyspace => keyspace.Definition.Name)
+            .. Selected(source.Keyspaces, target).Select(keyspace => keyspace.Definition.Name)
                 .Except(map.Ranges.Select(range => range.Keyspace)),
         ];
         if (missing.Count > 0) map.Require(ClusterFeature.Keyspaces);
@@ -32,11 +32,11 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     /// <summary>
     /// Creates the missing keyspaces. Their quotas are not set yet, because the restored keys may exceed them.
     /// </summary>
-    public async Task PrepareAsync(RestoreSource source, CancellationToken cancellationToken)
+    public async Task PrepareAsync(List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion)) return;
-        foreach (var keyspace in Selected(source, target))
+        foreach (var keyspace in Selected(keyspaces, target))
         {
             var (name, options) = (keyspace.Definition.Name, keyspace.Definition.ToOptions());
             var existing = map.Keyspaces.FirstOrDefault(other => other.Name == name);
@@ -66,9 +66,9 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         IndexRestorer.DeclareAsync(client, source.Keyspaces.Select(keyspace => keyspace.Definition), target, notices,
             cancellationToken);
 
-    public async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
+    public async Task SetLimitsAsync(List<RestoredKeyspace> saved, CancellationToken cancellationToken)
     {
-        var keyspaces = Selected(source, target).Select(each => each.Definition)
+        var keyspaces = Selected(saved, target).Select(each => each.Definition)
             .Where(each => each.QuotaBytes > 0 || each.Placement is not null).ToList();
         if (keyspaces.Count == 0) return;
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
@@ -113,8 +113,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     /// Returns the keyspaces that the restore may create. A target keyspace whose name differs from the source is never
     /// created, because the name may be a typing error.
     /// </summary>
-    private static IEnumerable<RestoredKeyspace> Selected(RestoreSource source, RestoreTarget target) =>
-        source.Keyspaces.Where(keyspace => target.Includes(keyspace.Definition.Name) && target.Into == target.Keyspace);
+    private static IEnumerable<RestoredKeyspace> Selected(List<RestoredKeyspace> saved, RestoreTarget target) =>
+        saved.Where(keyspace => target.Includes(keyspace.Definition.Name) && target.Into == target.Keyspace);
 
     /// <summary>
     /// Splits the keyspace at the saved range boundaries. The splits affect only performance, so the restore continues

@@ -19,7 +19,7 @@ internal sealed class Restorer
     /// The TTL for a lease that expired or was revoked before the backup could query it. Its keys are restored, because
     /// they may have been attached to another lease in the meantime.
     /// </summary>
-    private static readonly TimeSpan UnknownLeaseTtl = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan UnknownLeaseTtl = TimeSpan.FromMinutes(1);
 
     private readonly IBackupCluster _cluster;
     private readonly RestoreTarget _target;
@@ -69,12 +69,14 @@ internal sealed class Restorer
         var keyspaces = _marker.RestoresDefinitions ? Keyspaces : null;
         try
         {
-            if (keyspaces is not null) await keyspaces.PrepareAsync(source, cancellationToken).ConfigureAwait(false);
+            if (keyspaces is not null)
+                await keyspaces.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
             await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
             // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
             if (Keyspaces is not null)
                 await Keyspaces.DeclareIndexesAsync(source, cancellationToken).ConfigureAwait(false);
-            if (keyspaces is not null) await keyspaces.FinishAsync(source, cancellationToken).ConfigureAwait(false);
+            if (keyspaces is not null)
+                await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
             await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }
         catch

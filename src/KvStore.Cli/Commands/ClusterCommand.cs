@@ -39,6 +39,7 @@ internal static class ClusterCommand
                 ["node", "address", "state", "leads", "replicas", "keys", "wal_bytes", "uptime_s", "release",
                     "newest_cluster_version"],
                 states.Select(s => s.Row)));
+        if (StandbyStatus.Explain(map.Role) is { } role) context.Console.Error.WriteLine($"kvctl: {role}");
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
                 + (recovery.LostNodes.Count == 0 ? "of a lost group"

@@ -96,6 +96,8 @@ internal sealed class Dispatcher
 
     public TimeProvider Time => _time;
 
+    public bool IsDisposed => _disposed;
+
     public long Now => _time.GetTimestamp();
 
     public TimeSpan Elapsed(long since) => _time.GetElapsedTime(since);
@@ -207,6 +209,8 @@ internal sealed class Dispatcher
                 == Interlocked.CompareExchange(ref _nextLackOfSpaceLog, DeadlineAfter(LackOfSpaceLogInterval), due))
                 Internal.Log.LackOfSpace(Log, failure.Message);
         }
+        // The refresh finds out whether the endpoints now lead to a promoted standby.
+        if (failure.Reason == KvErrorReason.Standby) _ = Topology.RefreshAsync();
         if (operation.IsClaimed)
         {
             operation.LetGo();

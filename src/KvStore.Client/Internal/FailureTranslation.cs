@@ -15,8 +15,8 @@ internal static class FailureTranslation
     {
         // An error from the state machine proves that the write was not applied, even if an earlier attempt had an
         // unknown outcome. All attempts have the same write id, so if one had been applied, the state machine would
-        // have returned that attempt's result instead.
-        var fromApply = !failure.IsVersionRefusal
+        // have returned that attempt's result instead. A closed cluster refuses a transaction before it looks for that.
+        var fromApply = !failure.IsVersionRefusal && failure.Reason != KvErrorReason.Standby
             && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
                 or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;
         var unknown = operation.IsWrite

@@ -10,6 +10,10 @@ internal static partial class Log
         "Ignoring the map of a node of cluster {Found}, because this client uses cluster {Expected}")]
     public static partial void OtherCluster(ILogger logger, string expected, string found);
 
+    [LoggerMessage(9, LogLevel.Warning,
+        "Switching to cluster {Successor}, a standby that has been promoted to replace cluster {Previous}")]
+    public static partial void Successor(ILogger logger, string previous, string successor);
+
     [LoggerMessage(2, LogLevel.Warning, "No node returned the cluster map: {Reason}")]
     public static partial void NoMap(ILogger logger, string reason);
 

@@ -71,6 +71,7 @@ internal sealed class RetryingCalls(KvClient client)
                 telemetry?.Failed(failure);
             }
             if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);
+            if (failure.Reason == KvErrorReason.Standby) _ = _dispatcher.Topology.RefreshAsync();
             if (failure.OutcomeUnknown)
             {
                 outcome = outcomeOfLostAnswer;

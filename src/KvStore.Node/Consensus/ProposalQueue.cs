@@ -121,7 +121,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 proposal.Completed(LogIndex.None, default, NotProposedInTime());
                 continue;
             }
-            if (HoldsBatches && proposal.Command.PreparePart is { Kind: PartKind.Transaction })
+            if (HoldsBatches
+                && proposal.Command is { PreparePart.Kind: PartKind.Transaction } or { Replicate: not null })
             {
                 proposal.Completed(LogIndex.None, default, AwaitsCheckpoint());
                 continue;

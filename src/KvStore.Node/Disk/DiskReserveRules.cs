@@ -28,7 +28,7 @@ internal static class DiskReserveRules
     private static bool Concludes(GroupCommand command) => command.CommandCase switch
     {
         Case.FinishPart or Case.ResolvePart or Case.ForgetCommits or Case.ReleaseReservation => true,
-        Case.DropRanges or Case.Reconcile => true,
+        Case.DropRanges or Case.Reconcile or Case.AdoptRole => true,
         Case.HandOffStep => command.HandOffStep.Finish is not null,
         Case.ChangeClusterMap => command.ChangeClusterMap is { DropKeyspace: not null } or { ConfirmDrop: not null }
             or { HasCommitHandOff: true } or { AbortHandOff: not null } or { HasEndHandOff: true }
@@ -58,6 +58,7 @@ internal static class DiskReserveRules
             || !command.PreparePart.Shares.Any(share => HasPut(Transaction.Parser.ParseFrom(share.Transaction))),
         // These commands are allowed because they continue a transaction that this group has already prepared.
         Case.RerunPart or Case.DecideTransaction => true,
+        Case.Replicate => command.Replicate.Records.All(record => record.Version == 0),
         Case.Migrate => command.Migrate.Abandon is not null,
         _ => false,
     };

@@ -38,7 +38,7 @@ internal sealed class ExpiryTasks(GroupReplica replica)
 
     public void Run(RaftNode raft, ProposalQueue proposals, GroupClock clock, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule })
+        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule, Role.IsClosed: false })
         {
             _keysAddedSeen = long.MaxValue;
             return;

@@ -26,7 +26,8 @@ internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, W
 
     public void Run(RaftNode raft, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { ExpiredRecords.MayExist: true }
+        if (raft.Role != RaftRole.Leader
+            || replica.Machine is not { ExpiredRecords.MayExist: true, Role.IsClosed: false }
             || now.Nanoseconds < Volatile.Read(ref _notBefore))
             return;
         Volatile.Write(ref _notBefore, long.MaxValue);

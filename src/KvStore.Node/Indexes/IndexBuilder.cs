@@ -34,9 +34,10 @@ internal sealed class IndexBuilder(ReplicaRegistry replicas, GroupCalls calls, K
 
     private MonotonicTime Deadline => time.Now + CallTimeout;
 
-    /// <summary>The cluster map, or null unless this node should build indexes.</summary>
+    /// <summary>The cluster map, or null unless this node should build indexes. A standby builds none.</summary>
     private ClusterMap? LeaderMap => replicas.View.Find(GroupId.Meta) is { View.IsLeader: true, StoppedReason: null }
-        && !isStopping() && failure.Exception is null ? replicas.View.Map : null;
+        && !isStopping() && failure.Exception is null
+        && replicas.View.Map is { Role: null or { Kind: ClusterRoleKind.Primary } } map ? map : null;
 
     /// <summary>Starts the builds that should be running.</summary>
     public void StartBuilds()

@@ -1,5 +1,6 @@
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.Node.Keyspaces;
 
@@ -8,7 +9,10 @@ internal static class KeyspaceProposals
 {
     public static GroupCommand CreateRange(ClusterMap map, RangeDescriptor range) => new()
     {
-        CreateRange = new CreateRange { Range = range.ToRecord(), Origin = map.Find(range.Keyspace)?.Origin },
+        CreateRange = new CreateRange
+        {
+            Range = range.ToRecord(), Origin = map.Find(range.Keyspace)?.Origin, Role = GroupRole.Of(map.Role),
+        },
     };
 
     public static GroupCommand ForMap(ChangeClusterMap change) => new() { ChangeClusterMap = change };

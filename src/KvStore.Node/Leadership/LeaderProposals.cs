@@ -9,6 +9,7 @@ using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.Node.Leadership;
 
@@ -50,6 +51,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         if (services.Map() is { } map)
         {
             if (machine.CommandToReach(map.Floors) is { } raise) Propose(proposals, raise, now);
+            if (map.Role?.Fence > machine.Role.Fence)
+                Propose(proposals, new GroupCommand { AdoptRole = GroupRole.Of(map.Role) }, now);
             CreateRanges(map, machine.Owned, proposals, now);
         }
         var ranges = machine.Owned.All;
@@ -101,6 +104,7 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
             Math.Min(version ?? foundersVersion() ?? ClusterVersions.First, services.Options.FirstClusterVersionMax);
         first.Balancing = services.Options.BalanceNewCluster
             && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
+        first.Standby = services.Options.BootstrapAsStandby && ClusterFeature.Standby.IsEnabledAt(first.ClusterVersion);
         // Leave out the regions if the cluster version does not support them, because earlier releases would not store
         // them. The nodes publish their regions after the upgrade.
         if (!ClusterFeature.Regions.IsEnabledAt(first.ClusterVersion))

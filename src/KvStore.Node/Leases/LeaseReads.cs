@@ -58,6 +58,7 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
             var now = replica.GroupTimeAt(time.Now);
             return read(machine.Leases, lease => lease is { IsOwn: true, Phase: LeasePhase.Live }
                 && machine.Leases.DeadlineAt(lease, machine.AppliedTerm, now) is var deadline && deadline > now
-                    ? TimeSpan.FromMicroseconds(deadline - now) : TimeSpan.Zero);
+                    ? TimeSpan.FromMicroseconds(lease.Source != 0 ? lease.TimeToLive : deadline - now)
+                    : TimeSpan.Zero);
         }, cancellationToken);
 }

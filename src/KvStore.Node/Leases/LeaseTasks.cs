@@ -28,7 +28,7 @@ internal sealed class LeaseTasks(GroupReplica replica, GroupCalls calls)
 
     public void Run(RaftNode raft, ProposalQueue proposals, GroupClock clock, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
+        if (raft.Role != RaftRole.Leader || replica.Machine is not { Role.IsClosed: false } machine) return;
         var agenda = machine.Leases.Agenda;
         if (agenda.IsCollecting || agenda.NextDeadline <= clock.At(now) || agenda.ExtendedIn < raft.Term
             || (agenda.NextDeadline != ulong.MaxValue && clock.Alone(now) >= TimeLoggingInterval))

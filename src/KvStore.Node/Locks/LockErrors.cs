@@ -10,6 +10,8 @@ internal static class LockErrors
     public static NodeError? Of(in CommandResult result, string name) => result.Status switch
     {
         CommandStatus.Ok => null,
+        CommandStatus.FailedPrecondition =>
+            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, $"lock '{Shown(name)}' was refused"),
         CommandStatus.InvalidArgument =>
             new NodeError(NodeErrorCode.InvalidArgument,
                 $"lock '{Shown(name)}': the name, the value or the sequence number exceeds its limit; nothing changed"),

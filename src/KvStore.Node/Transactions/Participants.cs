@@ -52,6 +52,8 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
     /// </summary>
     public static NodeError Refusal(GroupId group, in CommandResult result, NodeError? error)
     {
+        if (error is null && result.Status == CommandStatus.FailedPrecondition)
+            return NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, $"group {group} refused the keys");
         var (code, reason) = (error, result.Status) switch
         {
             ({ Code: NodeErrorCode.DeadlineExceeded }, _) => (NodeErrorCode.DeadlineExceeded,

@@ -38,6 +38,7 @@ internal static class MethodAccessRules
             ("Keyspaces", _) => new(Scope.Cluster),
             ("Cluster", "Verify" or "RewriteFiles") => new(Scope.Cluster),
             ("Migration", _) => new(Scope.Cluster),
+            ("Standby", _) => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, MetaGroupLossPolicy.NodeCertificateOnly),
             ("Backup", _) or ("Users", "Export") => new(Scope.Backups),
             ("Users", "SignIn") => new(Scope.Anybody, MetaGroupLossPolicy.UseLastKnownUsers),

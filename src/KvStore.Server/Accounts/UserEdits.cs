@@ -110,6 +110,19 @@ internal sealed class UserEdits(UserTable table)
         Issuers = { saved.Issuers },
     };
 
+    /// <summary>Like <see cref="Import"/>, but deletes everything else, except the importer and its roles.</summary>
+    public ChangeUsers Replace(UsersState saved, uint importer)
+    {
+        var (change, own) = (Import(saved, importer), table.FindUser(importer));
+        change.DeletedUsers.Add(table.State.Users.Where(user => user != own).Select(user => user.Name)
+            .Except(saved.Users.Select(user => user.Name)));
+        change.DeletedRoles.Add(table.State.Roles.Select(role => role.Name)
+            .Except(saved.Roles.Select(role => role.Name)).Except(own?.Roles ?? []));
+        change.DeletedIssuers.Add(table.State.Issuers.Select(issuer => issuer.Name)
+            .Except(saved.Issuers.Select(issuer => issuer.Name)));
+        return change;
+    }
+
     private IssuerRecord IssuerOf(string name) => Users.FindIssuer(name) ?? throw Missing("token issuer", name);
 
     private static IssuerRecord WithRules(IssuerRecord issuer, IEnumerable<IssuerRuleRecord> rules)

@@ -75,7 +75,9 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
             if (request.Content.IsEmpty
                 || saved is { Users.Count: 0 } and ({ EtcdAuth.Count: > 0 } or { Revocations: not null }))
                 return new UsersChanged();
-            return await ChangeAsync(context, edits => edits.Import(saved, gate.UserIdOf(Caller.Of(context))))
+            return await ChangeAsync(context, edits => request.Replaces
+                ? edits.Replace(saved, gate.UserIdOf(Caller.Of(context)))
+                : edits.Import(saved, gate.UserIdOf(Caller.Of(context))))
                 .ConfigureAwait(false);
         });
 

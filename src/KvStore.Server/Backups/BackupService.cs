@@ -68,7 +68,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     }
 
     public override Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context) =>
-        AnswerAsync(async () =>
+        Errors.AnswerAsync(async () =>
     {
         await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTimeLimit.Deadline(context, time))
             .ConfigureAwait(false);
@@ -85,7 +85,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     }
 
     public override Task<HoldHistoryResponse> HoldHistory(HoldHistoryRequest request, ServerCallContext context) =>
-        AnswerAsync(async () =>
+        Errors.AnswerAsync(async () =>
     {
         var range = Find(request.Route);
         var canMove = ranges.Map.Supports(ClusterFeature.MovingRanges);
@@ -106,7 +106,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     });
 
     public override Task<ReadChangesResponse> ReadChanges(ReadChangesRequest request, ServerCallContext context) =>
-        AnswerAsync(async () =>
+        Errors.AnswerAsync(async () =>
     {
         var range = Find(request.Route);
         if (router.ChannelToReplica(range.Group, context) is { } channel)
@@ -131,14 +131,14 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     });
 
     public override Task<ReleaseHistoryResponse> ReleaseHistory(ReleaseHistoryRequest request,
-        ServerCallContext context) => AnswerAsync(async () => new ReleaseHistoryResponse
+        ServerCallContext context) => Errors.AnswerAsync(async () => new ReleaseHistoryResponse
     {
         Released = await _backups.ReleaseAsync(request.Name, CallTimeLimit.Deadline(context, time), request.Keyspaces)
             .ConfigureAwait(false),
     });
 
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
-        AnswerAsync(async () =>
+        Errors.AnswerAsync(async () =>
     {
         await _backups.RecordAsync(DateTimeOffset.UtcNow, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new RecordBackupResponse();
@@ -154,18 +154,6 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         var saved = value.WithLeaseDeadline();
         if (saved is { Version: 0, Deleted: false }) saved = saved with { Version = 1 };
         return CommandResponses.ToProto(saved, clock);
-    }
-
-    private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
-    {
-        try
-        {
-            return await answer().ConfigureAwait(false);
-        }
-        catch (NodeException e)
-        {
-            throw Errors.ToRpc(e.Error);
-        }
     }
 
     private StateMachine.Placement.RangeDescriptor Find(V1.Route? route) => route is null

@@ -225,6 +225,11 @@ public sealed record KvStoreServerOptions
         + "balance` changes the mode.")]
     public bool BalanceNewCluster { get; init; } = true;
 
+    /// <summary>Whether a new cluster starts as a standby.</summary>
+    [Setting("Starts a new cluster as a standby, so that it refuses writes and reports its lag even before `kvctl "
+        + "standby run` starts. Give every initial member the same value. It has no effect after the bootstrap.")]
+    public bool BootstrapAsStandby { get; init; }
+
     /// <summary>The number of seconds after which an unresponsive node's replicas are rebuilt on other nodes.</summary>
     [Setting("How long a node may be unresponsive before its replicas are rebuilt on other nodes. They are not "
         + "rebuilt while a second node is also unresponsive.", Max = 10_000_000)]

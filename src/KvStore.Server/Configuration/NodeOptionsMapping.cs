@@ -24,6 +24,7 @@ internal static class NodeOptionsMapping
         DataGroups = settings.DataGroups,
         ReplicasPerGroup = settings.ReplicasPerGroup,
         BalanceNewCluster = settings.BalanceNewCluster,
+        BootstrapAsStandby = settings.BootstrapAsStandby,
         SurveysWhileOff = true,
         ReplaceSilentAfter = TimeSpan.FromSeconds(settings.SilentNodeSecondsMax),
         CopyBytesPerSecondMax = (long)settings.CopyRateMebibytesMax << 20,

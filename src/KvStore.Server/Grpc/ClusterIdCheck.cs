@@ -8,7 +8,8 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Grpc;
 
 /// <summary>Refuses requests that carry the id of another cluster. Requests without an id are served.</summary>
-internal sealed class ClusterIdCheck(string clusterId) : PipelineStage(StageScope.Request)
+internal sealed class ClusterIdCheck(string clusterId, Func<IEnumerable<string>?> predecessors)
+    : PipelineStage(StageScope.Request)
 {
     public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next) => call =>
@@ -29,8 +30,15 @@ internal sealed class ClusterIdCheck(string clusterId) : PipelineStage(StageScop
         var refusal = Errors.ToRpc(new NodeError(NodeErrorCode.FailedPrecondition,
             "this node belongs to another cluster, not the one that the request names; nothing was done. Check the "
             + "endpoints and the nodes' ClientAddress"));
-        refusal.Trailers.Add(CallHeaders.OtherCluster, "1");
-        if (method.IsRoute) context.GetHttpContext().Response.Headers[CallHeaders.OtherCluster] = "1";
+        Mark(CallHeaders.OtherCluster, "1");
+        if (predecessors()?.Contains(wanted, StringComparer.OrdinalIgnoreCase) == true)
+            Mark(CallHeaders.Successor, clusterId);
         throw refusal;
+
+        void Mark(string name, string value)
+        {
+            refusal.Trailers.Add(name, value);
+            if (method.IsRoute) context.GetHttpContext().Response.Headers[name] = value;
+        }
     }
 }

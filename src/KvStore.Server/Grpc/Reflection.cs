@@ -18,6 +18,7 @@ internal static class Reflection
         KvReflection.Descriptor, WatchReflection.Descriptor, LeaseReflection.Descriptor, LockReflection.Descriptor,
         ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
         BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
+        StandbyReflection.Descriptor,
         RangesReflection.Descriptor, KeyspacesReflection.Descriptor, HealthReflection.Descriptor,
         MigrationReflection.Descriptor, DiagnosticsReflection.Descriptor, IndexReflection.Descriptor,
         global::Grpc.Reflection.V1.ReflectionReflection.Descriptor,

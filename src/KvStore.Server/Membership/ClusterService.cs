@@ -5,6 +5,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
 using KvStore.Server.Encryption;
 using KvStore.Server.Keyspaces;
@@ -68,6 +69,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
             RequestBytesMax = (uint)RequestLimits.MessageBytesMax(options),
             Keyspaces = { map.Keyspaces.Where(each => !each.Id.IsIndex).Select(KeyspaceMessages.ToProto) },
+            Role = map.Role is { } role ? StandbyService.Describe(role) : null,
             DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };
         foreach (var keyspace in answer.Keyspaces)

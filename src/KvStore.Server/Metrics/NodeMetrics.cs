@@ -86,6 +86,7 @@ internal sealed class NodeMetrics : IDisposable
         DescribeProcess();
         MemoryMetrics.Describe(_meter, node);
         BackupMetrics.Describe(_meter, node);
+        StandbyMetrics.Describe(_meter, node);
         TransactionMetrics.Describe(_meter, node);
         HandOffMetrics.Describe(_meter, node);
         KeyspaceMetrics.Describe(_meter, node);

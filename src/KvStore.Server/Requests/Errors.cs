@@ -90,6 +90,19 @@ internal static class Errors
         _ => null,
     };
 
+    /// <summary>Runs a handler, and converts a <see cref="NodeException"/> to the gRPC error.</summary>
+    public static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
+    {
+        try
+        {
+            return await answer().ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw ToRpc(e.Error);
+        }
+    }
+
     public static Metadata TrailersOf(NodeError error) => new() { { Trailer, ToProto(error).ToByteArray() } };
 
     /// <summary>Returns the trailer's value in its wire encoding, Base64.</summary>

@@ -26,7 +26,7 @@ internal sealed record ActivityView(string Text, double? Progress);
 
 internal sealed record OverviewView(ProblemView[] Problems, NodeView[] Nodes, GroupView[] Groups,
     ActivityView[] Activities, uint ClusterVersion, double? BackupAgeSeconds, double? FullBackupAgeSeconds,
-    double? CertificateSeconds);
+    double? CertificateSeconds, StandbyView? Standby);
 
 /// <summary>Combines the cluster map with the reports of all nodes.</summary>
 internal static class ClusterOverview
@@ -46,10 +46,12 @@ internal static class ClusterOverview
         var byId = reports.ToDictionary(report => report.Id);
         GroupView[] groups = [.. map.Groups.Select(group => ViewOf(group, byId))];
         NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
-        return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
+        var standby = StandbyView.Of(map.Role);
+        var problems = ClusterProblems.Find(reports, groups).Concat(standby?.FindProblems() ?? []);
+        return new OverviewView([.. problems.OrderByDescending(each => each.IsCritical)],
             nodes, groups, [.. HandOffs(ranges), .. Activities(map, byId, nodes)], map.ClusterVersion,
             NodeReport.BackupAgeSeconds(reports), reports.Min(report => report.Max("backup_full_age_seconds")),
-            reports.Min(report => report.CertificateSeconds));
+            reports.Min(report => report.CertificateSeconds), standby);
     }
 
     private static GroupView ViewOf(GroupDescriptor group, Dictionary<ulong, NodeReport> reports)

@@ -10,6 +10,7 @@ using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
+using KvStore.StateMachine.Standby;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 
@@ -36,6 +37,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         if (range.Descriptor.Keyspace.IsIndex)
             return entry.Refuse(
                 CommandStatus.InvalidArgument, range.Revision, new(RefusalCode.WriteToIndex, range.Descriptor.Id));
+        if (RefusedWrites.Check(entry, command, range.Revision) is { } closed) return closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
         if (command.Kind == CommandKind.Load) return Load(range, command);

@@ -42,6 +42,9 @@ internal sealed class EntryContext
     /// <summary>The quotas under which the entry's writes are applied.</summary>
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
+    /// <summary>The role under which the entry's writes are applied.</summary>
+    public Standby.GroupRole Role { get; } = new();
+
     /// <summary>
     /// Whether the transaction must be refused now and retried in a later log entry. This is the case if it has atomic
     /// updates, and earlier updates in this entry have already processed as many bytes as one transaction may. Without

@@ -2,11 +2,13 @@ using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.StateMachine.Expiry;
 
 /// <summary>Applies <see cref="ExpireKeys"/>.</summary>
-internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, ExpirySchedule schedule)
+internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, ExpirySchedule schedule,
+    GroupRole role)
 {
     /// <summary>
     /// The maximum number of keys that <see cref="ExpireOverdue"/> deletes. It must never change, because all replicas
@@ -33,7 +35,8 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
         if (NextDue(now) is not null) Expire(new ExpireKeys { KeysMax = OverdueKeysMax }, now);
     }
 
-    private HostedRange? NextDue(ulong now) => ranges.NextToExpire() is { } range && IsDue(range, now) ? range : null;
+    private HostedRange? NextDue(ulong now) =>
+        !role.IsClosed && ranges.NextToExpire() is { } range && IsDue(range, now) ? range : null;
 
     private static bool IsDue(HostedRange range, ulong now) =>
         range.Expiries.NextDeadline is not KeyTtl.Never and var deadline && deadline <= now;

@@ -121,6 +121,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
         state.Sessions.AddRange(sessions.Export(range, outgoing.HandOff.Moved));
         state.Interrupted = outgoing.IsInterrupted;
+        state.Role = entry.Role.Record;
         // The target's leader also copies the quota from the cluster map, but the range may open before it does.
         if (ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion))
             state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);

@@ -9,13 +9,14 @@ using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Standby;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>Applies the commands of a range split or move in the group that receives the range.</summary>
 internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable leases, SessionTransfer sessions,
-    StateHasher hash, EntryContext entry)
+    StandbyCommands standby, StateHasher hash, EntryContext entry)
 {
     private Staging? _staging;
 
@@ -136,6 +137,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var properties = RangeProperties.Import(closed, range.Store, sessionFloor);
         if (closed.Quota is { } quota) entry.Keyspaces.Adopt(quota, hash);
         if (closed.Indexes is { } indexes) entry.Indexes.Adopt(indexes, hash);
+        standby.Adopt(closed.Role);
         sessions.Import(closed.Sessions, range.Descriptor.Id);
         AttachOrDelete(range, staging.Leases);
         hash.Change(StateChangeKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value,

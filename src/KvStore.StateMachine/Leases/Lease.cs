@@ -52,6 +52,12 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public uint Granter { get; init; }
     /// <summary>Whether the lease ends when its last key is overwritten or deleted.</summary>
     public bool EndsWithKeys { get; init; }
+
+    /// <summary>
+    /// On a standby, the id of the source cluster's lease that this lease replaces, and otherwise 0. Such a lease has
+    /// no deadline until the standby is promoted.
+    /// </summary>
+    public ulong Source { get; set; }
     /// <summary>
     /// Whether the lease can be renewed. A recovery clears this for leases that hold or wait for a lock, so they expire
     /// at their current deadline.

@@ -30,7 +30,8 @@ internal sealed class LeaseAttachments(LeaseTable leases)
     /// lease.
     /// </summary>
     public ulong DeadlineToRecord(ulong lease) =>
-        lease != None && leases.Find(new LeaseId(lease)) is { EndsWithKeys: true } found ? found.Deadline : 0;
+        lease != None && leases.Find(new LeaseId(lease)) is { EndsWithKeys: true, Source: 0 } found
+            ? found.Deadline : 0;
 
     /// <summary>Returns the bytes that an attached key counts towards the size limit of the lease table.</summary>
     public static long BytesOf(ReadOnlySpan<byte> key) => LeaseLimits.KeyBytes + key.Length;

@@ -95,9 +95,10 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     private CommandResult KeepAlive(KeepLeasesAlive command)
     {
+        // A closed cluster reports every lease as ended, so that lock holders stop before a standby is promoted.
         KeepLeasesAlive? ended = null;
         foreach (var id in command.Leases)
-            if (FindIn(command.KeyspaceId, id) is null || !leases.TryRenew(new LeaseId(id)))
+            if (entry.Role.IsClosed || FindIn(command.KeyspaceId, id) is null || !leases.TryRenew(new LeaseId(id)))
                 (ended ??= new KeepLeasesAlive()).Leases.Add(id);
         return ended is null ? Changed : Done with { Response = ended.ToByteArray() };
     }

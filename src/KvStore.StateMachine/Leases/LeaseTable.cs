@@ -217,6 +217,13 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         return true;
     }
 
+    /// <summary>Gives a lease without a deadline its full TTL, counted from this entry.</summary>
+    public void StartTtl(Lease lease)
+    {
+        (lease.Deadline, _agendaIsOld) = (DeadlineOf(lease.TimeToLive), true);
+        _deadlines.Add(lease);
+    }
+
     // ---- leases of other groups ----
 
     /// <summary>
@@ -384,7 +391,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
             Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
             Users = { lease.Users.Select(user => user.Value) }, NotRenewable = !lease.IsRenewable,
-            EndsWithKeys = lease.EndsWithKeys, KeyspaceId = lease.Keyspace.Value,
+            EndsWithKeys = lease.EndsWithKeys, KeyspaceId = lease.Keyspace.Value, SourceLease = lease.Source,
         }));
     }
 
@@ -404,7 +411,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
                 Granter = record.Granter, EndsWithKeys = record.EndsWithKeys,
                 Keyspace = new KeyspaceId(record.KeyspaceId),
             };
-            lease.IsRenewable = !record.NotRenewable;
+            (lease.IsRenewable, lease.Source) = (!record.NotRenewable, record.SourceLease);
             foreach (var user in record.Users) lease.AddUser(new GroupId(user));
             Insert(lease);
         }

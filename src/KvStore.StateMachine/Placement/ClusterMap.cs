@@ -54,7 +54,7 @@ public sealed class ClusterMap
         IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
         IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
         IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null,
-        BalancingMode? balancing = null, ulong? lastBackupSecond = null,
+        BalancingMode? balancing = null, ulong? lastBackupSecond = null, ClusterRoleRecord? role = null,
         DroppedKeyspaces? dropped = null, IReadOnlyList<KeyspaceDescriptor>? keyspaces = null) =>
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
             ranges ?? Ranges, keyspaces ?? Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
@@ -63,7 +63,7 @@ public sealed class ClusterMap
             HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
             StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
             Balancing = balancing ?? Balancing, Dropped = dropped ?? Dropped,
-            LastBackupSecond = lastBackupSecond ?? LastBackupSecond,
+            LastBackupSecond = lastBackupSecond ?? LastBackupSecond, Role = role ?? Role,
         };
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed class ClusterMap
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
             HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors, Balancing = Balancing,
-            Dropped = Dropped, LastBackupSecond = LastBackupSecond,
+            Dropped = Dropped, LastBackupSecond = LastBackupSecond, Role = Role,
             StoredLastRange = !ClusterFeature.MovingRanges.IsEnabledAt(ClusterVersion)
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
@@ -97,6 +97,9 @@ public sealed class ClusterMap
     public BalancingMode Balancing { get; init; }
     /// <summary>The Unix second at which the newest full backup of all keyspaces completed, or zero.</summary>
     public ulong LastBackupSecond { get; init; }
+
+    /// <summary>The role, or null if the cluster has always been a primary. The message must not be modified.</summary>
+    internal ClusterRoleRecord? Role { get; init; }
     /// <summary>The recoveries from quorum loss, oldest first. Their count is the cluster's epoch.</summary>
     public IReadOnlyList<QuorumRecovery> Recoveries { get; init; } = [];
     /// <summary>

@@ -1,7 +1,9 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -53,14 +55,27 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.Supports(ClusterFeature.SpaceAlarms) =>
                 KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
             ChangeClusterMap.ChangeOneofCase.CreateIndex when map.Supports(ClusterFeature.Indexes) =>
-                IndexCatalogChanges.Create(map, command.CreateIndex),
+                RefusedWrites.CheckNewIndex(map) is { } closed ? MapChange.Refused(closed)
+                    : IndexCatalogChanges.Create(map, command.CreateIndex),
             ChangeClusterMap.ChangeOneofCase.SetIndexProgress when map.Supports(ClusterFeature.Indexes) =>
                 IndexCatalogChanges.SetProgress(map, command.SetIndexProgress),
+            ChangeClusterMap.ChangeOneofCase.SetRole when map.Supports(ClusterFeature.Standby) =>
+                SetRole(map, command.SetRole),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadPrefixChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),
             _ => MapChange.Refused(new(RefusalCode.UnknownMapChange)),
         };
+    }
+
+    private static MapChange SetRole(ClusterMap map, SetClusterRole change)
+    {
+        if (Equals(change.Next, map.Role)) return MapChange.None();
+        if ((change.ExpectedFence, change.ExpectedStep) != (map.Role?.Fence ?? 0, map.Role?.Step ?? 0))
+            return MapChange.Refused(new(RefusalCode.RoleChanged));
+        // A follower's writes maintain no index entries, so an index must stay unbuilt until the cluster opens.
+        return change.Next?.Kind == ClusterRoleKind.Standby && map.Indexes.Any(index => index.State == IndexState.Ready)
+            ? MapChange.Refused(new(RefusalCode.StandbyWithIndexes)) : MapChange.To(map.Next(role: change.Next));
     }
 
     private static MapChange SetReplicas(ClusterMap map, uint replicas) =>

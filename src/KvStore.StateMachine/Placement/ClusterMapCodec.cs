@@ -27,6 +27,7 @@ internal static class ClusterMapCodec
         {
             Balancing = command.Balancing && ClusterFeature.Balancing.IsEnabledAt(command.ClusterVersion)
                 ? BalancingMode.On : BalancingMode.Off,
+            Role = command.Standby ? new ClusterRoleRecord { Kind = ClusterRoleKind.Standby, Fence = 1 } : null,
         };
     }
 
@@ -43,6 +44,7 @@ internal static class ClusterMapCodec
             Floors = new CounterStartValues(record.FloorNumber, record.FloorLeaseNumber),
             Balancing = (BalancingMode)record.Balancing, Dropped = record.DroppedKeyspaces ?? new(),
             LastBackupSecond = record.LastBackupSecond,
+            Role = record.Role,
         };
 
     /// <summary>Returns the next revision of the map, with its counter floors raised to those of a restore.</summary>
@@ -85,6 +87,7 @@ internal static class ClusterMapCodec
         FloorNumber = map.Floors.Number, FloorLeaseNumber = map.Floors.LeaseNumber,
         Balancing = (uint)map.Balancing, DroppedKeyspaces = map.Dropped.Recent.Count > 0 ? map.Dropped : null,
         LastBackupSecond = map.LastBackupSecond,
+        Role = map.Role,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>

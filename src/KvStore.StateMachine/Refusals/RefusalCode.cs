@@ -217,6 +217,12 @@ internal enum RefusalCode
     MigratedLeaseMissing = 816,
     MigratedLeasesTooLarge = 817,
 
+    // Standby clusters
+    ClusterIsStandby = 1200,
+    ClusterIsReadOnly = 1201,
+    RoleChanged = 1202,
+    StandbyWithIndexes = 1203,
+
     // Inconsistent cluster maps
     InvalidClusterId = 900,
     MapWithoutNodes = 901,

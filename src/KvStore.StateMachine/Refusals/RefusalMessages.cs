@@ -83,6 +83,15 @@ internal static class RefusalMessages
             "the continuous backup '{0}' cannot follow ranges that move; continue it with a current kvctl, or "
             + "release its retention hold",
         RefusalCode.CreatedAfterModification => "a key's create revision is 0 or above its mod revision",
+        RefusalCode.ClusterIsStandby =>
+            "the cluster is a standby and accepts no writes; nothing changed. Write to the primary, or run kvctl "
+            + "standby promote",
+        RefusalCode.ClusterIsReadOnly =>
+            "the cluster is read-only and accepts no writes; nothing changed. Write to the promoted standby, or run "
+            + "kvctl standby reopen",
+        RefusalCode.RoleChanged => "another process has changed the role of the cluster; nothing changed",
+        RefusalCode.StandbyWithIndexes => "a cluster with indexes cannot become a standby; drop them first",
+
         RefusalCode.MapWithoutNodes => "the map has no nodes",
         RefusalCode.DuplicateNode => "node {0} is listed twice",
         RefusalCode.DuplicateGroup => "group {0} is listed twice",

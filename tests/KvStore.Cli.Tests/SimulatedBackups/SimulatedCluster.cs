@@ -48,6 +48,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>A range whose retention hold requests get no response.</summary>
     public ulong Unreachable { get; set; }
 
+    /// <summary>The keyspaces of the map. By default it lists none, like that of release 0.2.</summary>
+    public List<KvKeyspaceInfo> Keyspaces { get; } = [];
+
     /// <summary>Runs after a full backup has taken its snapshot and before it lists the leases.</summary>
     public Action? BeforeListingLeases { get; set; }
 
@@ -61,7 +64,10 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => Task.FromResult(
         new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [],
-            NewerKeyspace is null ? Ranges : Ranges.FindAll(range => range.Keyspace != NewerKeyspace)));
+            NewerKeyspace is null ? Ranges : Ranges.FindAll(range => range.Keyspace != NewerKeyspace))
+        {
+            Keyspaces = Keyspaces,
+        });
 
     public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
         Task.FromResult(new KvVersionSurvey(Math.Max(ClusterVersion, NewerClusterVersion), IsComplete: true)
@@ -228,7 +234,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     private SnapshotScope ScopeOf(KvSnapshotScope scope) =>
         new([.. scope.Keyspaces.Select(name => world.Map.FindKeyspace(name)!.Id)], []);
 
-    private MonotonicTime Deadline => world.Clock.Now + AttemptTime;
+    public MonotonicTime Deadline => world.Clock.Now + AttemptTime;
 
     private static RangeRoute RouteOf(KvRangePlace range) => new(new(range.Id), range.Epoch);
 
@@ -286,7 +292,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         });
     }
 
-    private Task<T> Step<T>(Func<KvNode, Task<T>> call) => Task.FromResult(life.Step(() => Ask(call)));
+    public Task<T> Step<T>(Func<KvNode, Task<T>> call) => Task.FromResult(life.Step(() => Ask(call)));
 
     /// <summary>Tries random nodes until one responds, including deposed leaders and nodes without a replica.</summary>
     private T Ask<T>(Func<KvNode, Task<T>> call)

@@ -10,7 +10,8 @@ internal static class PlantCommand
     private static readonly TimeSpan LimitDefault = TimeSpan.FromMinutes(2);
 
     /// <summary>The bugs that the simulator finds. The metamorphic test looks for the others.</summary>
-    public static IReadOnlyList<PlantedBug> Simulated => [.. Plants.All.Where(bug => !bug.IsMetamorphic)];
+    public static IReadOnlyList<PlantedBug> Simulated =>
+        [.. Plants.All.Where(bug => !bug.IsMetamorphic && !bug.NeedsProcesses)];
 
     public static SimulationVerdict Search(IReadOnlyList<PlantedBug> bugs, TimeSpan? limit, string? world,
         TextWriter output)

@@ -22,7 +22,7 @@ internal sealed class VirtualCluster : IDisposable
 
     private static readonly Action Nothing = static () => { };
 
-    private readonly VirtualContext _context = new();
+    private readonly VirtualContext _context;
     private readonly SynchronizationContext? _before = SynchronizationContext.Current;
     private readonly IReadOnlyList<InitialNode> _founders;
     /// <summary>All nodes that have ever existed, in order of id.</summary>
@@ -31,8 +31,11 @@ internal sealed class VirtualCluster : IDisposable
     private readonly List<int> _runnable;
     private int _nesting;
 
-    public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null, bool encrypts = false)
+    public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null, bool encrypts = false,
+        VirtualCluster? beside = null)
     {
+        // Clusters that advance in turns must share the thread's context, so that each can run its continuations.
+        _context = beside?._context ?? new();
         SynchronizationContext.SetSynchronizationContext(_context);
         (Seed, Encrypts) = (seed, encrypts);
         Random = new VirtualRandom(seed);

@@ -38,3 +38,13 @@ END
 
 names_in() { sed -n 's/^{"type":"\([A-Z]*\)".*"metadata":{"name":"\([^"]*\)".*/\1:\2/p' "$1" | xargs; }
 has_seen() { [ "$(names_in "$1")" = "$2" ]; }
+
+# The forwarder takes the place of a load balancer at $forwarded_port. Its process group holds the connections.
+forward_to() {
+  setsid socat TCP-LISTEN:$forwarded_port,bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay \
+    TCP:127.0.0.1:"$1",nodelay 2>>socat.log &
+  forwarder=$!
+}
+disconnect() { kill -- -$forwarder; wait $forwarder || true; }
+
+is_cached() { k get --raw "/api/v1/$1?resourceVersion=0" | grep "\"name\":\"$2\""; }

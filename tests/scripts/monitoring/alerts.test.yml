@@ -231,6 +231,13 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 32m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }, { labels: '{alertname="KvStoreBackupStopped"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [] }
+  - name: the follower of a standby starts late
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_standby_lag_seconds{instance="1"}', values: '1800000000x10 2x10' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 7m, exp_samples: [{ labels: '{alertname="KvStoreStandbyBehind"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [] }
   - name: an expected backup starts late
     interval: 1m
     input_series:

@@ -1,9 +1,11 @@
-{{- if .Values.backup.enabled }}
+{{- /* A standby runs its follower instead of a backup, with the same credentials for the location. */}}
+{{- $standby := .Values.standby }}
+{{- if or .Values.backup.enabled $standby.enabled }}
 {{- $backup := .Values.backup }}
 {{- $release := include "kvstore.name" . }}
 {{- $name := print $release "-backup" }}
 {{- $labels := include "kvstore.labels" (list . "backup") }}
-{{- $hasVolume := hasPrefix "/" $backup.location -}}
+{{- $hasVolume := and (not $standby.enabled) (hasPrefix "/" $backup.location) -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $name }}, labels: {{ $labels }}, annotations: {{ toJson $backup.serviceAccountAnnotations }} }
@@ -36,8 +38,12 @@ spec:
         - name: backup
           {{- include "kvstore.container" . | nindent 10 }}
           command:
+            {{- if $standby.enabled }}
+            [kvctl, standby, run, {{ quote $standby.location }}{{ with $standby.delay }}, --delay, {{ . }}{{ end }}
+            {{- else }}
             [kvctl, backup, run, {{ quote $backup.location }}, --every, {{ $backup.every }},
             --full-every, {{ $backup.fullEvery }}, --keep-for, {{ $backup.keepFor }}
+            {{- end }}
             {{- if $backup.keySecret }}, --key-file, /backup-key/key{{ end }}]
           {{- with $backup.environmentSecret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
@@ -63,7 +69,8 @@ spec:
             - { name: s3-ca, mountPath: /s3-ca, readOnly: true }
             {{- end }}
       volumes:
-        - { name: tls, secret: { secretName: {{ $release }}-client-backup, defaultMode: 288 } } # 0440
+        {{- $user := ternary "admin" "backup" $standby.enabled }}
+        - { name: tls, secret: { secretName: {{ $release }}-client-{{ $user }}, defaultMode: 288 } } # 0440
         - { name: tmp, emptyDir: {} }
         {{- if $hasVolume }}
         - { name: backups, persistentVolumeClaim: { claimName: {{ $name }} } }

@@ -45,7 +45,7 @@ spec:
 {{- $_ = merge .labels (dict "kvstore" $cluster "namespace" $.Release.Namespace) }}
 {{- end }}
 {{- end }}
-{{- if .Values.backup.enabled }}
+{{- if and .Values.backup.enabled (not .Values.standby.enabled) }}
 {{- $expected := dict "record" "kvstore:backup_expected" "expr" "vector(1)" "labels" (dict "kvstore" $cluster) }}
 {{- $group := first $alerts.groups }}
 {{- $_ := set $group "rules" (prepend $group.rules $expected) }}

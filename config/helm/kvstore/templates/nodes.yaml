@@ -81,6 +81,9 @@ spec:
             - { name: KVSTORE_HttpAddress, value: "{{ $host }}:7301" }
             - { name: KVSTORE_ReplaceLostNode, value: "true" }
             - { name: KVSTORE_ReplicasPerGroup, value: "{{ $.Values.replicasPerGroup }}" }
+            {{- if $.Values.standby.enabled }}
+            - { name: KVSTORE_BootstrapAsStandby, value: "true" }
+            {{- end }}
             - { name: KVSTORE_Insecure, value: "false" }
             - { name: KVSTORE_Tls, value: required }
             - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }

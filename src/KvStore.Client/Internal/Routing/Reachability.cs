@@ -22,12 +22,16 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
 
     private volatile bool _hasAnswered;
     private volatile bool _isOtherCluster;
+    private volatile string? _successor;
     private long _failingSince = Never;
     private long _probedAt = Never;
 
     public bool HasAnswered => _hasAnswered;
 
     public bool IsOtherCluster => _isOtherCluster;
+
+    /// <summary>The id of the cluster that has answered as the successor of the client's cluster, or null.</summary>
+    public string? Successor => _successor;
 
     /// <summary>Whether the most recent contact failed.</summary>
     public bool IsFailing => _isOtherCluster || Volatile.Read(ref _failingSince) != Never;
@@ -65,6 +69,7 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     public void Answered(HttpResponseMessage response)
     {
         if (response.Headers.NonValidated.Contains(CallHeaders.OtherCluster)) _isOtherCluster = true;
+        if (response.Headers.NonValidated.TryGetValues(CallHeaders.Successor, out var id)) _successor = id.ToString();
         if (!_hasAnswered) _hasAnswered = true;
         if (Volatile.Read(ref _failingSince) != Never) Volatile.Write(ref _failingSince, Never);
     }

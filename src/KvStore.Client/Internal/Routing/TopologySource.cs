@@ -15,10 +15,11 @@ namespace KvStore.Client.Internal.Routing;
 /// node cannot keep the client from seeing a newer map.
 /// </summary>
 internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortDiagnostics? advice,
-    InitialMapFetcher firstContact, TimeProvider time, ILogger log)
+    InitialMapFetcher firstContact, SuccessorSearch successors, TimeProvider time, ILogger log)
 {
     private const int AskedAtOnce = 3;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SearchInterval = TimeSpan.FromSeconds(0.5);
     /// <summary>
     /// The delay between refreshes. Jitter is added, so that the clients of a failed node do not all connect to the
     /// other nodes at the same time.
@@ -38,6 +39,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// </summary>
     private int _refreshRotation = Random.Shared.Next(1024);
     private long _refreshedAt;
+    private long? _searchedAt;
+    private volatile bool _isReadOnly;
     private uint _clusterVersion;
     private Topology _current = Topology.Empty;
     private volatile FrozenDictionary<string, SizeLimits> _limits = FrozenDictionary<string, SizeLimits>.Empty;
@@ -151,17 +154,19 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <returns>Whether the known leader of any group has changed.</returns>
-    private bool MergeMap(ClusterMap map)
+    private bool MergeMap(ClusterMap map, bool isSuccessor = false)
     {
         lock (_gate)
         {
-            var known = _current;
+            if (isSuccessor) _groups.Clear();
+            var known = isSuccessor ? Topology.Empty : _current;
             if (known.ClusterId.Length > 0 && map.ClusterId != known.ClusterId)
             {
                 Log.OtherCluster(log, known.ClusterId, map.ClusterId);
                 return false;
             }
             Volatile.Write(ref _clusterVersion, Math.Max(_clusterVersion, map.ClusterVersion));
+            if (map.Revision >= known.Revision) _isReadOnly = map.Role?.Kind == ClusterRoleKind.ReadOnly;
             if (map.Revision >= known.Revision) _limits = SizeLimits.Of(map);
             var leaderChanged = false;
             foreach (var group in map.Groups)
@@ -183,6 +188,27 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         }
     }
 
+    /// <summary>
+    /// Switches to a promoted standby of the client's cluster if an endpoint leads to one. The successor has raised its
+    /// ids, so it reports the client's sessions as expired, its leases as unknown and its watches as compacted.
+    /// </summary>
+    private async Task<bool> FollowSuccessorAsync(bool hasAnswered)
+    {
+        if (connections.Only is not null
+            || !(_isReadOnly || seeds.Any(seed => connections.To(seed).Reachability.Successor is not null))
+            || (hasAnswered && _searchedAt is { } last && time.GetElapsedTime(last) < SearchInterval))
+            return false;
+        var previous = Current.ClusterId;
+        var map = await successors.FindAsync(previous, seeds).ConfigureAwait(false);
+        _searchedAt = time.GetTimestamp();
+        if (map is null) return false;
+        MergeMap(map, isSuccessor: true);
+        Log.Successor(log, previous, map.ClusterId);
+        connections.CloseAll();
+        LeaderChanged?.Invoke();
+        return true;
+    }
+
     private GroupRoute GroupOf(ulong id) => _groups.GetOrAdd(id, static i => new GroupRoute(i));
 
     private RangeRoute RouteOf(RangeDescriptor range) =>
@@ -202,6 +228,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             failure = await AskAsync(addresses).ConfigureAwait(false);
             if (failure is null) break;
         }
+        if (await FollowSuccessorAsync(hasAnswered: failure is null).ConfigureAwait(false)) failure = null;
         if (failure is not null && seeds.All(seed => connections.To(seed).Reachability.IsOtherCluster))
             failure = new Failure(ErrorCode.Unavailable,
                 $"this client belongs to cluster {Current.ClusterId}, but its endpoints now lead to another cluster. "

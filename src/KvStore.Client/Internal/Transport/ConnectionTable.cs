@@ -17,4 +17,11 @@ internal sealed class ConnectionTable(Func<string, NodeConnection>? create)
 
     public NodeConnection To(string address) => Only ?? (_connections!.TryGetValue(address, out var known)
         ? known.Value : _connections.GetOrAdd(address, a => new Lazy<NodeConnection>(() => create!(a))).Value);
+
+    /// <summary>Closes all connections. Their operations fail and are retried on new connections.</summary>
+    public void CloseAll()
+    {
+        foreach (var address in _connections?.Keys ?? [])
+            if (_connections!.TryRemove(address, out var removed)) removed.Value.Close();
+    }
 }

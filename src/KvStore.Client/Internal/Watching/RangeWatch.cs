@@ -176,7 +176,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             }
             if (session.Options.OutageMax is { } outageMax) _outageEnd ??= dispatcher.DeadlineAfter(outageMax);
             var deadline = IsOpening ? openingEnd : _outageEnd;
-            if (failure == Dispatcher.Disposed || dispatcher.Now >= deadline) throw Unavailable(failure);
+            if ((failure == Dispatcher.Disposed && dispatcher.IsDisposed) || dispatcher.Now >= deadline)
+                throw Unavailable(failure);
             await PauseAsync(attempts, failure, deadline, cancellationToken).ConfigureAwait(false);
         }
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Protocol.V1;
+using KvStore.Server.Backups;
 using KvStore.Server.Http.Json;
 using KvStore.StateMachine.Placement;
 using NodeState = KvStore.Protocol.V1.NodeState;
@@ -20,6 +21,10 @@ internal static class ClusterEndpoints
         await call.SendJsonAsync(json =>
         {
             json.WriteString("clusterId", map.ClusterId);
+            json.WriteString("role", StandbyService.NameOf(map.Role));
+            json.WriteStartArray("predecessorIds");
+            foreach (var id in map.Role?.PredecessorIds ?? []) json.WriteStringValue(id);
+            json.WriteEndArray();
             json.WriteObjects("nodes", serving, node =>
             {
                 json.WriteInteger("id", node.NodeId);

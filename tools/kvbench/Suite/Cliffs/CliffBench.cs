@@ -30,6 +30,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
         CliffRow.Cpu => CheckoutComparison.AgainstTarget(workspace, cliffs.Pairs, ratioMax: 1),
         CliffRow.Deleted => await new DeletedKeysBench(workspace, cliffs.DeletedKeys).RunAsync(WithEtcd),
         CliffRow.Pauses => [await new PauseBench(workspace, cliffs).RunAsync(WithEtcd)],
+        CliffRow.Standby => await new StandbyBench(workspace, cliffs).RunAsync(),
         _ => await new HotKeyBench(workspace).RunAsync(HotKeyScenario.Of(row), WithEtcd),
     };
 

@@ -8,15 +8,15 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
         With --cliffs, whose defaults are 3 rounds of 2 seconds, and which exits with code 1 if a target is missed:
           --quick                         reduces rounds, durations and data, so that all rows take about 5 minutes
           --rows "counters queue"         the rows to measure (default all): counters, stream, queue, scheduler,
-                                          limiter, enqueue, stock, patch, semaphore, ranges, puts, cpu, deleted
-                                          and pauses
+                                          limiter, enqueue, stock, patch, semaphore, ranges, puts, cpu, deleted,
+                                          pauses and standby
           --groups N, --ranges N          ranges: the groups of both clusters, and the ranges of the large
                                           one (default 16 and 1024)
           --against DIR|RELEASE           cpu: the baseline (default 0.2.0)
           --pairs N                       cpu: pairs of measurements (default 11)
           --deleted-keys N                deleted: the keys before the first live key (default 300000)
-          --gigabytes N                   pauses: the data on each node (default 10)
-          --pause-seconds N               pauses: the duration of the load (default 600)
+          --gigabytes N                   pauses: the data on each node (default 10); standby uses at most 5
+          --pause-seconds N               pauses: the duration of the load (default 600); standby uses at most 60
         """;
 
     /// <summary>The sizes that the targets name.</summary>

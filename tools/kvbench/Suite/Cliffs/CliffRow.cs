@@ -17,4 +17,5 @@ internal enum CliffRow
     Cpu,
     Deleted,
     Pauses,
+    Standby,
 }

@@ -1,0 +1,79 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
+using KvStore.Client;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>Replaces the content of a standby with a full backup. It resumes where an earlier run stopped.</summary>
+internal sealed class BaseLoader(RoleClaim claim, StandbyWriter writer, FollowedBackup backup)
+{
+    /// <summary>Returns the position from which a standby loads the full backup of a recovery window.</summary>
+    public static StandbyPosition Begin(RecoveryWindow window, StandbyPosition? previous)
+    {
+        var full = window.Base.Manifest;
+        var created = previous?.Keyspaces.Live.Where(keyspace => keyspace.Id != 0).Select(keyspace => keyspace.Name);
+        return new StandbyPosition(window.Base.Folder.Name, window.Log.Files.Name, window.From, window.First,
+            window.First, full.Definitions!, window.Last.Ranges.Max(range => range.Through),
+            [.. full.KnownLeases.Select(lease => lease.Value)])
+        {
+            Obsolete = [.. (created ?? []).Union(previous?.Obsolete ?? [])],
+        };
+    }
+
+    /// <exception cref="KvBackupException">The key is wrong, or a file is missing or corrupt.</exception>
+    public async Task LoadAsync(StandbyPosition position, CancellationToken cancellationToken)
+    {
+        var folder = new BackupFolder(backup.Storage, position.Backup);
+        var full = await folder.ReadManifestAsync(backup.UserKey, cancellationToken).ConfigureAwait(false);
+        var key = folder.UnwrapKey(full, backup.UserKey);
+        if (position.Stage == StandbyStage.Clearing)
+            position = await ClearAsync(position, full, cancellationToken).ConfigureAwait(false);
+        var leases = (full.LeasesFile is not { } leasesFile ? []
+            : (await folder.ReadFileAsync(leasesFile, cancellationToken).ConfigureAwait(false))
+                .ReadLines(key, BackupLease.Read)).ToLookup(lease => lease.Lease);
+        var keyspaces = full.Ranges.ToDictionary(range => range.Range, range => range.Keyspace);
+        // Take the files from the ranges in turn, so that the groups of the standby work at the same time.
+        var files = full.Files.Where(file => file.Range != 0).GroupBy(file => file.Range)
+            .SelectMany(ofRange => ofRange.Index()).OrderBy(each => each.Index).Select(each => each.Item);
+        foreach (var some in files.Skip(position.Files).Chunk(2 * BackupFolder.FilesAtOnce))
+        {
+            await writer.WriteAsync(some.Select(SourceOf), leases, cancellationToken).ConfigureAwait(false);
+            position = await claim.SaveAsync(position with { Files = position.Files + some.Length }, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        if (full.UsersFile is { } usersFile)
+        {
+            var users = await folder.ReadFileAsync(usersFile, cancellationToken).ConfigureAwait(false);
+            await writer.WriteUsersAsync(position, users.ReadBytes(key), cancellationToken).ConfigureAwait(false);
+        }
+        await claim.SaveAsync(position with { Stage = StandbyStage.Following }, cancellationToken)
+            .ConfigureAwait(false);
+
+        Func<CancellationToken, Task<IEnumerable<BackupEntry>>> SourceOf(BackupFile file) => async token =>
+            (await folder.ReadFileAsync(file, token).ConfigureAwait(false)).ReadEntries(key, keyspaces[file.Range]);
+    }
+
+    private async Task<StandbyPosition> ClearAsync(StandbyPosition position, BackupManifest full,
+        CancellationToken cancellationToken)
+    {
+        var cluster = claim.Site.Cluster;
+        position = await claim.DropObsoleteAsync(position, cancellationToken).ConfigureAwait(false);
+        foreach (var range in (await cluster.MapAsync(cancellationToken).ConfigureAwait(false)).Ranges)
+        {
+            await foreach (var part in cluster.ReadRangeAsync(range, 0, default, cancellationToken)
+                .ConfigureAwait(false))
+                await writer.WriteAsync(
+                    part.Entries.Select(entry => new BackupEntry(range.Keyspace, entry.Key, default, null, 0)), [],
+                    cancellationToken).ConfigureAwait(false);
+        }
+        // The standby's revisions are its own. Starting above the source's makes it refuse a watch that resumes at a
+        // revision of the source.
+        await cluster.PrepareRestoreAsync(position.Revision, position.Leases.Select(id => new KvLeaseId(id)),
+            cancellationToken).ConfigureAwait(false);
+        await claim.Site.Keyspaces.DefineAsync(RestoredKeyspace.At(null, full, []), cancellationToken)
+            .ConfigureAwait(false);
+        return await claim.SaveAsync(position with { Stage = StandbyStage.Loading }, cancellationToken)
+            .ConfigureAwait(false);
+    }
+}

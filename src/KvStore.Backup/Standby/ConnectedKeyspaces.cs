@@ -1,0 +1,28 @@
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Restores;
+using KvStore.Client;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>Changes the keyspaces of a real standby through the SDK.</summary>
+internal sealed class ConnectedKeyspaces(IKvClient client, TimeProvider time, Notices notices) : IStandbyKeyspaces
+{
+    private readonly KeyspaceRestorer _restorer = new(client, RestoreTarget.WholeCluster, time, notices);
+
+    public async Task DefineAsync(List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken)
+    {
+        await _restorer.PrepareAsync(keyspaces, cancellationToken).ConfigureAwait(false);
+        await _restorer.SetLimitsAsync(keyspaces, cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var own in map.Keyspaces.Where(own => own.QuotaBytes is not null))
+            if (keyspaces.Exists(each => each.Definition.Name == own.Name && each.Definition.QuotaBytes == 0))
+                await client.Keyspaces.SetQuotaAsync(own.Name, null, cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken) =>
+        client.Keyspaces.DropAsync(keyspace, cancellationToken);
+
+    public Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
+        IndexRestorer.DeclareAsync(client, keyspaces, RestoreTarget.WholeCluster, notices, cancellationToken);
+}

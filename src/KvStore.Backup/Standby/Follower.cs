@@ -1,0 +1,187 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Progress;
+using KvStore.Client;
+using KvStore.Client.Standby;
+using KvStore.Shared.Versions;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>
+/// Keeps a standby up to date with a continuous backup. All progress is stored in the standby, so a follower can be
+/// killed at any time. A follower that starts later takes over, and the earlier one then fails.
+/// </summary>
+internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOptions options, TimeProvider time,
+    Notices notices)
+{
+    /// <summary>
+    /// How often the location is polled, and how long a log may stand still before all backups are searched for a new
+    /// start. An idle log in an object store grows only every two minutes, and each request costs money.
+    /// </summary>
+    private readonly (TimeSpan Poll, TimeSpan Search) _intervals = backup.Storage.ChargesPerRequest
+        ? (TimeSpan.FromSeconds(0.5), TimeSpan.FromMinutes(3)) : (TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(10));
+
+    private (RoleClaim Claim, StandbyWriter Writer)? _owned;
+    private LogApplier? _applier;
+    private bool _hasStarted;
+    private DateTimeOffset _nextSearch;
+    private string? _warning;
+
+    /// <summary>Whether the standby has been promoted, which ends the follower's work.</summary>
+    public bool IsDone { get; private set; }
+
+    /// <summary>Runs until the standby is promoted. Transient failures after the start are retried.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (!IsDone)
+        {
+            var pause = _intervals.Poll;
+            try
+            {
+                if (await StepAsync(cancellationToken).ConfigureAwait(false)) continue;
+            }
+            // A failed precondition usually means that the claim is lost, which the next step finds out.
+            catch (Exception e) when (_hasStarted && e is IOException or KvException { IsTransient: true }
+                or KvPreconditionFailedException or KvCompactedException)
+            {
+                Warn($"{e.Message}; trying again");
+                pause = TimeSpan.FromSeconds(1);
+            }
+            await Task.Delay(pause, time, cancellationToken).ConfigureAwait(false);
+        }
+        notices.Inform("the standby has been promoted");
+    }
+
+    /// <summary>Runs one step, and returns whether it made progress. It may be called again after a failure.</summary>
+    /// <exception cref="KvBackupException">The cluster is not suitable, or another follower has taken over.</exception>
+    public async Task<bool> StepAsync(CancellationToken cancellationToken)
+    {
+        if (!await ClaimAsync(cancellationToken).ConfigureAwait(false)) return false;
+        var (claim, writer) = _owned!.Value;
+        var limit = options.Delay == TimeSpan.Zero ? long.MaxValue
+            : (time.GetUtcNow() - options.Delay).ToUnixTimeSeconds();
+        try
+        {
+            if (claim.Position is { } position && await AdvanceAsync(position).ConfigureAwait(false))
+            {
+                (_nextSearch, _warning) = (time.GetUtcNow() + _intervals.Search, null);
+                return true;
+            }
+            if (_applier is { BlockedAt: null }) return false;
+        }
+        catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)
+        {
+            Warn($"{e.Message}; the standby stays behind until a later full backup can replace its content");
+        }
+        return time.GetUtcNow() >= _nextSearch
+            && await RestartAsync(claim, limit, cancellationToken).ConfigureAwait(false);
+
+        async Task<bool> AdvanceAsync(StandbyPosition position)
+        {
+            if (position.Stage >= StandbyStage.Following)
+                return await (_applier ??= new(claim, writer, backup)).StepAsync(limit, cancellationToken)
+                    .ConfigureAwait(false);
+            await new BaseLoader(claim, writer, backup).LoadAsync(position, cancellationToken).ConfigureAwait(false);
+            notices.Inform("the full backup is loaded; following the log");
+            return true;
+        }
+    }
+
+    /// <returns>False if the follower must not write, because of a promotion or a concurrent claim.</returns>
+    private async Task<bool> ClaimAsync(CancellationToken cancellationToken)
+    {
+        if (!_hasStarted)
+            (await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).Require(ClusterFeature.Standby);
+        var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+        if (_owned?.Claim.TryRefresh(role) == true) return true;
+        if (role.Kind == KvClusterRoleKind.Standby && _owned is not null)
+            throw new KvBackupException(KvBackupError.Failed, "another follower has taken over this standby");
+        (_owned, _applier) = (null, null);
+        IsDone = role is { Kind: KvClusterRoleKind.Primary, SourceClusterId.Length: > 0 } && _hasStarted;
+        if (role.Kind != KvClusterRoleKind.Standby && role.SourceClusterId.Length == 0)
+            await RequireEmptyAsync(cancellationToken).ConfigureAwait(false);
+        else if (role.Kind != KvClusterRoleKind.Standby)
+        {
+            if (role.Kind != KvClusterRoleKind.Promoting && !IsDone)
+                throw new KvBackupException(KvBackupError.Failed,
+                    "the cluster has been promoted, so it cannot follow a backup again. Use a new, empty cluster.");
+            if (!IsDone) Warn("waiting, because a promotion has begun");
+            _hasStarted = true;
+            return false;
+        }
+        var wanted = role with { Kind = KvClusterRoleKind.Standby };
+        if (StandbyPosition.Of(role) is { } position) wanted = WithOptions(position).StoreIn(wanted);
+        var claim = await RoleClaim.TryTakeAsync(site, role, wanted, time, cancellationToken).ConfigureAwait(false);
+        (_owned, _hasStarted) = (claim is null ? null : (claim, new StandbyWriter(claim, time)), true);
+        return claim is not null;
+    }
+
+    private async Task RequireEmptyAsync(CancellationToken cancellationToken)
+    {
+        var map = await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var name in map.Ranges.Select(range => range.Keyspace).Distinct())
+        {
+            var keys = await site.Cluster.CountAsync(name, default, cancellationToken).ConfigureAwait(false);
+            if (keys > 0)
+                throw new KvBackupException(KvBackupError.Failed,
+                    $"the cluster is not empty: keyspace '{name}' has {keys} keys. A standby must be a new cluster.");
+        }
+        var backups = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
+        RequireOtherCluster(backups.Finished.LastOrDefault()?.Manifest.ClusterId, map);
+    }
+
+    private static void RequireOtherCluster(string? source, KvClusterMap map)
+    {
+        if (source == map.ClusterId)
+            throw new KvBackupException(KvBackupError.Failed, "the backup comes from this cluster or from one with the "
+                + "same id. Connect to the standby, and bootstrap it with a different Token.");
+    }
+
+    /// <summary>Begins to load a full backup, if there is one from which the standby gets further.</summary>
+    private async Task<bool> RestartAsync(RoleClaim claim, long limit, CancellationToken cancellationToken)
+    {
+        var (position, source) = (claim.Position, claim.Role.SourceClusterId);
+        _nextSearch = time.GetUtcNow() + (position is null ? 5 * _intervals.Poll : _intervals.Search);
+        var backups = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
+        backups.RequireKnownFormats();
+        var logs = await LogCatalog.ReadAsync(backup.Storage, backups.Finished, cancellationToken)
+            .ConfigureAwait(false);
+        if (position is null) source = logs.Newest?.Last.ClusterId;
+        var windows = logs.Windows.FindAll(window => window.From <= window.Until && window.Last.ClusterId == source
+            && window.Base.Manifest.Definitions is not null && (position is null || GetsFurther(window, position)));
+        // A delayed standby that has content must not skip its delay by loading a younger backup.
+        var chosen = windows.FindLast(window => window.From <= limit)
+            ?? (claim.Role.AppliedUntil is null ? windows.FirstOrDefault() : null);
+        if (chosen is null)
+        {
+            if (position is null) Warn($"waiting, because {backup.Path} has no continuous backup to restore yet");
+            return false;
+        }
+        RequireOtherCluster(source, await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false));
+        // A wrong key must be found before the standby gives up its content.
+        chosen.Base.Folder.UnwrapKey(chosen.Base.Manifest, backup.UserKey);
+        if (position is null) notices.Inform($"loading {chosen.Base.Folder.Path} of cluster {source}");
+        else notices.Warn($"the backup has a gap, so the standby is replaced by {chosen.Base.Folder.Path}. Until that "
+            + "is loaded, reads miss keys and the standby cannot be promoted.");
+        _applier = null;
+        await claim.SaveAsync(WithOptions(BaseLoader.Begin(chosen, position)), source!, cancellationToken)
+            .ConfigureAwait(false);
+        return true;
+    }
+
+    private bool GetsFurther(RecoveryWindow window, StandbyPosition position) =>
+        window.Until > position.Applied
+        && (position.Stage < StandbyStage.Following
+            ? string.CompareOrdinal(window.Base.Folder.Name, position.Backup) > 0
+            : window.Log.Files.Name == position.Log ? window.First > _applier?.BlockedAt
+            : string.CompareOrdinal(window.Log.Files.Name, position.Log) > 0);
+
+    private StandbyPosition WithOptions(StandbyPosition position) =>
+        position with { IsDelayed = options.Delay > TimeSpan.Zero, OmitsUsers = options.WithoutUsers };
+
+    /// <summary>Reports a problem once for as long as it lasts.</summary>
+    private void Warn(string message)
+    {
+        if (message != _warning) notices.Warn(_warning = message);
+    }
+}

@@ -1,0 +1,148 @@
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>
+/// Applies a log to a standby in steps of whole seconds, so that the state after each step tears no transaction. A
+/// step is recorded as begun, applied segment by segment, and recorded as applied. Repeating a step gives the same
+/// state, because the dates of a key's writes never decrease. Not thread-safe.
+/// </summary>
+internal sealed class LogApplier(RoleClaim claim, StandbyWriter writer, FollowedBackup backup)
+{
+    /// <summary>The number of new segments after which a step ends, if they complete another second.</summary>
+    private const int StepSegmentsMax = 32;
+
+    /// <summary>
+    /// The stored bytes that are read before a step begins. A step of this size can be finished even if the location
+    /// is lost meanwhile.
+    /// </summary>
+    private const long StepBytesMax = 16 << 20;
+
+    /// <summary>The newest segment that has been read, or null before the first step.</summary>
+    public SegmentManifest? Last { get; private set; }
+
+    /// <summary>The segment that the last step could not find or read, or null if it did not stop for that.</summary>
+    public long? BlockedAt { get; private set; }
+
+    /// <summary>Applies some more seconds, but no write from <paramref name="limit"/> on unless it must.</summary>
+    /// <returns>False if the log has no further complete second before the limit.</returns>
+    /// <exception cref="KvBackupException">The key is wrong, or a segment is missing or corrupt.</exception>
+    public async Task<bool> StepAsync(long limit, CancellationToken cancellationToken)
+    {
+        var position = await claim.DropObsoleteAsync(claim.Position!, cancellationToken).ConfigureAwait(false);
+        var log = backup.LogOf(position);
+        var needed = Math.Max(position.Applied + 1, position.Begun);
+        var wanted = Math.Max(limit, Math.Max(position.From, position.Begun));
+        var last = await ReadAheadAsync(log, position, needed, wanted, cancellationToken).ConfigureAwait(false);
+        var target = Math.Min(last.Until, wanted);
+        if (target < needed) return false;
+        var (key, end) = (log.Files.UnwrapKey(last, backup.UserKey), BlockedAt);
+
+        var loaded = new Queue<(SegmentManifest, BackupFileContent?)>();
+        for (var (number, bytes) = (position.Segment, 0L); number <= last.Number && bytes < 2 * StepBytesMax; number++)
+        {
+            var (segment, content) = await LoadAsync(number).ConfigureAwait(false);
+            loaded.Enqueue((segment, content));
+            bytes += segment.File.Bytes + (StepBytesMax / StepSegmentsMax);
+        }
+        position = await claim.SaveAsync(position with { Begun = target, Read = last.Number }, cancellationToken)
+            .ConfigureAwait(false);
+        var (before, unfinished, users) = (position.Keyspaces, default(long?), default(byte[]));
+        for (var number = position.Segment; number <= last.Number; number++)
+        {
+            var (segment, content) =
+                loaded.Count > 0 ? loaded.Dequeue() : await LoadAsync(number).ConfigureAwait(false);
+            var lines = content is null ? new SegmentLines()
+                : SegmentLines.ReadBetween(content, key, segment, position.Applied, target);
+            (position, var isPostponed) =
+                await FollowKeyspacesAsync(position, segment, lines, cancellationToken).ConfigureAwait(false);
+            var known = segment.Definitions!.Live.Where(position.Keyspaces.Has).Select(each => each.Name).ToHashSet();
+            await writer.WriteAsync(lines.Writes.Values.Where(write => known.Contains(write.Keyspace)), lines.Leases,
+                cancellationToken).ConfigureAwait(false);
+            if (lines.HasLater || isPostponed) unfinished ??= number;
+            users = lines.Users ?? users;
+        }
+
+        var live = position.Keyspaces.Live.ConvertAll(own => last.Definitions!.Live.Find(own.IsSame) ?? own);
+        var keyspaces = position.Keyspaces with { Live = live };
+        if (!KeyspaceSet.AreEqual(keyspaces, before))
+            await DefineAsync(live, cancellationToken).ConfigureAwait(false);
+        await writer.WriteUsersAsync(position, users, cancellationToken).ConfigureAwait(false);
+        await claim.SaveAsync(position with
+        {
+            Applied = target, Segment = unfinished ?? last.Number + 1, Keyspaces = keyspaces,
+            Revision = Math.Max(position.Revision, last.Ranges.Max(range => range.Through)),
+        }, cancellationToken).ConfigureAwait(false);
+        BlockedAt = end;
+        return true;
+
+        async Task<(SegmentManifest, BackupFileContent?)> LoadAsync(long number)
+        {
+            BlockedAt = number;
+            var segment = number == last.Number ? last
+                : await log.ReadAsync(number, cancellationToken).ConfigureAwait(false);
+            return (segment, segment is { File.Keys: 0, HasUsers: false } ? null
+                : await log.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false));
+        }
+    }
+
+    /// <summary>Finds the last segment of the next step, and checks that the log has no gap up to there.</summary>
+    private async Task<SegmentManifest> ReadAheadAsync(LogFolder log, StandbyPosition position, long needed,
+        long wanted, CancellationToken cancellationToken)
+    {
+        BlockedAt = position.Read;
+        var last = Last ??= await log.ReadAsync(position.Read, cancellationToken).ConfigureAwait(false);
+        for (var (count, bytes) = (0, 0L);
+            last.Until < wanted && (last.Until < needed || (count < StepSegmentsMax && bytes < StepBytesMax)); count++)
+        {
+            BlockedAt = last.Number + 1;
+            if (!await log.HasAsync(last.Number + 1, cancellationToken).ConfigureAwait(false)) return last;
+            var next = await log.ReadAsync(last.Number + 1, cancellationToken).ConfigureAwait(false);
+            Last = last = next.Follows(last) ? next : throw log.OutOfSequence(next.Number);
+            bytes += next.File.Bytes;
+        }
+        BlockedAt = null;
+        return last;
+    }
+
+    /// <summary>Drops and creates the keyspaces as a segment requires before its writes are applied.</summary>
+    /// <returns>The new position, and whether a later step must repeat this for the segment.</returns>
+    private async Task<(StandbyPosition, bool)> FollowKeyspacesAsync(StandbyPosition position, SegmentManifest segment,
+        SegmentLines lines, CancellationToken cancellationToken)
+    {
+        var isPostponed = false;
+        foreach (var drop in segment.Definitions!.Dropped)
+        {
+            if (drop.Second >= position.Begun) isPostponed = true;
+            else await DropAsync(own => own.Id == drop.Id).ConfigureAwait(false);
+        }
+        foreach (var created in segment.Definitions.Live.OrderBy(keyspace => keyspace.Id))
+        {
+            if (created.Id <= position.Keyspaces.LastId) continue;
+            // An earlier keyspace of this name is kept until its drop is due, or until a newer one is written.
+            if (position.Keyspaces.Live.Exists(own => own.Name == created.Name)
+                && !lines.Writes.Keys.Any(write => segment.Definitions.IdOf(write.Keyspace) >= created.Id))
+                return (position, true);
+            await DropAsync(own => own.Name == created.Name).ConfigureAwait(false);
+            await DefineAsync([created], cancellationToken).ConfigureAwait(false);
+            var keyspaces =
+                position.Keyspaces with { Live = [.. position.Keyspaces.Live, created], LastId = created.Id };
+            position = await claim.SaveAsync(position with { Keyspaces = keyspaces }, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        return (position, isPostponed);
+
+        async Task DropAsync(Predicate<StoredKeyspace> isDropped) => position = await claim.DropObsoleteAsync(
+            position with
+            {
+                Obsolete = position.Keyspaces.Live.FindAll(isDropped).ConvertAll(own => own.Name),
+                Keyspaces = position.Keyspaces with { Live = position.Keyspaces.Live.FindAll(own => !isDropped(own)) },
+            }, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Task DefineAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
+        claim.Site.Keyspaces.DefineAsync(keyspaces.ConvertAll(keyspace => new RestoredKeyspace(keyspace, [], null)),
+            cancellationToken);
+}

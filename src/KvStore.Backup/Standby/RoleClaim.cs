@@ -1,0 +1,107 @@
+using System.Security.Cryptography;
+using KvStore.Client;
+using KvStore.Client.Standby;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>
+/// A process's exclusive right to change a cluster's role and to write to a standby. It lasts until another process
+/// claims the role with a greater fence, after which every change fails. Not thread-safe.
+/// </summary>
+internal sealed class RoleClaim
+{
+    /// <summary>The low bits of a fence are random, so that two processes never choose the same one.</summary>
+    private const int RandomBits = 16;
+
+    private RoleClaim(Site site, KvClusterRole role) => (Site, Role) = (site, role);
+
+    public Site Site { get; }
+
+    public KvClusterRole Role { get; private set; }
+
+    public StandbyPosition? Position => StandbyPosition.Of(Role);
+
+    /// <summary>
+    /// The number that writes carry. It must be raised before a key is written again, so that a delayed call cannot
+    /// overwrite the newer value.
+    /// </summary>
+    public ulong Batch { get; set; }
+
+    /// <summary>Claims the role. Returns null if it has changed since it was read as <paramref name="read"/>.</summary>
+    public static async Task<RoleClaim?> TryTakeAsync(Site site, KvClusterRole read, KvClusterRole wanted,
+        TimeProvider time, CancellationToken cancellationToken)
+    {
+        // The clock keeps fences rising even if a recovery from quorum loss has lost the newest role of the map.
+        var fence = Math.Max(read.Fence, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << RandomBits)
+            + (ulong)RandomNumberGenerator.GetInt32(1, 1 << RandomBits);
+        wanted = wanted with { Fence = fence, Step = 0 };
+        try
+        {
+            await site.Calls.SetRoleAsync(read, wanted, cancellationToken).ConfigureAwait(false);
+            return new RoleClaim(site, wanted);
+        }
+        catch (KvPreconditionFailedException)
+        {
+            var current = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+            if ((current.Fence, current.Step) == (read.Fence, read.Step)) throw;
+            return null;
+        }
+    }
+
+    /// <summary>Claims the role, and reads it again as often as another process changes it in between.</summary>
+    /// <param name="site">The cluster.</param>
+    /// <param name="change">Returns the wanted role, or throws if the current one is not suitable.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public static async Task<RoleClaim> TakeAsync(Site site, Func<KvClusterRole, KvClusterRole> change,
+        TimeProvider time, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+            var claim = await TryTakeAsync(site, role, change(role), time, cancellationToken).ConfigureAwait(false);
+            if (claim is not null) return claim;
+        }
+    }
+
+    /// <summary>Changes the role under a new fence.</summary>
+    /// <exception cref="KvBackupException">Another process has claimed the role.</exception>
+    public async Task ReplaceAsync(KvClusterRole wanted, TimeProvider time, CancellationToken cancellationToken) =>
+        Role = (await TryTakeAsync(Site, Role, wanted, time, cancellationToken).ConfigureAwait(false))?.Role
+            ?? throw new KvBackupException(KvBackupError.Failed, "another process has changed the cluster's role");
+
+    /// <summary>Takes over a role that was read. Returns false if the claim has been lost.</summary>
+    public bool TryRefresh(KvClusterRole current)
+    {
+        if (current.Fence != Role.Fence) return false;
+        Role = current;
+        return true;
+    }
+
+    /// <exception cref="KvPreconditionFailedException">The claim has been lost.</exception>
+    public Task<StandbyPosition> SaveAsync(StandbyPosition position, CancellationToken cancellationToken) =>
+        SaveAsync(position, Role.SourceClusterId, cancellationToken);
+
+    /// <exception cref="KvPreconditionFailedException">The claim has been lost.</exception>
+    public async Task<StandbyPosition> SaveAsync(StandbyPosition position, string sourceClusterId,
+        CancellationToken cancellationToken)
+    {
+        var next = position.StoreIn(Role with { Step = Role.Step + 1, SourceClusterId = sourceClusterId });
+        await Site.Calls.SetRoleAsync(Role, next, cancellationToken).ConfigureAwait(false);
+        Role = next;
+        return position;
+    }
+
+    /// <summary>Stores the position, drops its obsolete keyspaces, and records that they are gone.</summary>
+    public async Task<StandbyPosition> DropObsoleteAsync(StandbyPosition position, CancellationToken cancellationToken)
+    {
+        if (position.Obsolete is not [_, ..] names) return position;
+        // The save proves that the map is older than any later claim, so a replaced follower cannot drop a new keyspace
+        // of the same name.
+        var map = await Site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        await SaveAsync(position, cancellationToken).ConfigureAwait(false);
+        foreach (var keyspace in map.Keyspaces.Where(keyspace => names.Contains(keyspace.Name)))
+            await Site.Keyspaces.DropAsync(keyspace, cancellationToken).ConfigureAwait(false);
+        return await SaveAsync(position with { Obsolete = null }, cancellationToken).ConfigureAwait(false);
+    }
+}

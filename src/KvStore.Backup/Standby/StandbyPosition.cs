@@ -1,0 +1,53 @@
+using System.Text.Json;
+using KvStore.Backup.Files;
+using KvStore.Client.Standby;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>
+/// The follower's progress, which the standby stores with its role (docs/internals/formats/backup.md). The type is
+/// persisted, so fields may only be added.
+/// </summary>
+/// <param name="Backup">The folder of the full backup.</param>
+/// <param name="Log">The folder of the log, within the folder of all logs.</param>
+/// <param name="From">The first recovery point, which is after all writes in the full backup.</param>
+/// <param name="Segment">The first segment that may have changes that are not applied.</param>
+/// <param name="Read">The last segment that a step has begun to apply.</param>
+/// <param name="Keyspaces">The source's keyspaces that the standby has, and the greatest id that it has had.</param>
+/// <param name="Revision">The highest revision that the source is known to have issued.</param>
+/// <param name="Leases">The newest lease ids of the source at the time of the full backup.</param>
+internal sealed record StandbyPosition(string Backup, string Log, long From, long Segment, long Read,
+    KeyspaceSet Keyspaces, ulong Revision, List<ulong> Leases)
+{
+    public StandbyStage Stage { get; init; }
+
+    /// <summary>The number of files of the full backup that are loaded.</summary>
+    public int Files { get; init; }
+
+    /// <summary>All writes before this Unix second are applied.</summary>
+    public long Applied { get; init; }
+
+    /// <summary>
+    /// No write from this Unix second on is applied. While it is greater than <see cref="Applied"/>, the standby may
+    /// have parts of transactions.
+    /// </summary>
+    public long Begun { get; init; }
+
+    /// <summary>The keyspaces that must be dropped before anything else is done.</summary>
+    public List<string>? Obsolete { get; init; }
+
+    public bool IsDelayed { get; init; }
+
+    public bool OmitsUsers { get; init; }
+
+    /// <summary>Returns the position of a cluster, or null if no follower has chosen a full backup yet.</summary>
+    public static StandbyPosition? Of(KvClusterRole role) => role.Position.Length == 0 ? null
+        : JsonSerializer.Deserialize(role.Position.Span, BackupJson.Default.StandbyPosition);
+
+    public KvClusterRole StoreIn(KvClusterRole role) => role with
+    {
+        Position = JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.StandbyPosition),
+        AppliedUntil = Stage >= StandbyStage.Following && Applied >= From
+            ? DateTimeOffset.FromUnixTimeSeconds(Applied) : null,
+    };
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using KvStore.Backup.Concurrency;
+using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
+using KvStore.Client;
+using KvStore.Client.Leases;
+
+namespace KvStore.Backup.Standby;
+
+/// <summary>Writes the entries and users of a backup to a standby. Not thread-safe.</summary>
+internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
+{
+    private byte[] _users = [];
+
+    /// <summary>
+    /// Reads several sources in parallel, which must have no key in common, and returns when all entries are written.
+    /// </summary>
+    /// <param name="sources">Each returns entries, in which version 0 deletes the key.</param>
+    /// <param name="leases">The leases that the entries refer to.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public async Task WriteAsync(IEnumerable<Func<CancellationToken, Task<IEnumerable<BackupEntry>>>> sources,
+        ILookup<string, BackupLease> leases, CancellationToken cancellationToken)
+    {
+        var (fence, number) = (claim.Role.Fence, ++claim.Batch);
+        var batcher = new EntryBatcher(
+            (batch, _, token) => Task.WhenAll(batch.GroupBy(entry => entry.Keyspace, entry => Convert(entry, leases))
+                .Select(entries => claim.Site.Calls.ReplicateAsync(entries.Key, fence, number, entries, token))), time);
+        using var sending = new SemaphoreSlim(1);
+        try
+        {
+            await ParallelLoop.RunAsync(sources, BackupFolder.FilesAtOnce, SendAsync, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch
+        {
+            // Wait for the batches in flight and ignore their errors, so that only the first failure is reported.
+            await batcher.DrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+        await batcher.DrainAsync().ConfigureAwait(false);
+
+        async Task SendAsync(Func<CancellationToken, Task<IEnumerable<BackupEntry>>> source, CancellationToken stop)
+        {
+            foreach (var batch in EntryBatcher.Split(await source(stop).ConfigureAwait(false)))
+            {
+                await sending.WaitAsync(stop).ConfigureAwait(false);
+                try
+                {
+                    await batcher.SendAsync(batch, "", cancellationToken).ConfigureAwait(false);
+                }
+                finally
+                {
+                    sending.Release();
+                }
+            }
+        }
+    }
+
+    /// <summary>Writes entries with distinct keys.</summary>
+    public Task WriteAsync(IEnumerable<BackupEntry> entries, IEnumerable<BackupLease> leases,
+        CancellationToken cancellationToken) =>
+        WriteAsync([_ => Task.FromResult(entries)], leases.ToLookup(lease => lease.Lease), cancellationToken);
+
+    /// <summary>Replaces the standby's users and roles, unless the source has none or they are omitted.</summary>
+    public async Task WriteUsersAsync(StandbyPosition position, byte[]? users, CancellationToken cancellationToken)
+    {
+        if (position.OmitsUsers || users is null or [] || users.AsSpan().SequenceEqual(_users)) return;
+        // The import carries no fence, so confirm the claim first.
+        await claim.SaveAsync(position, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await claim.Site.Calls.ReplaceUsersAsync(users, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvException e) when (!e.IsTransient)
+        {
+            throw new KvBackupException(KvBackupError.Failed,
+                $"the users cannot be copied to the standby (kvctl: omit them with --without-users): {e.Message}", e);
+        }
+        _users = users;
+    }
+
+    /// <summary>
+    /// A key keeps the time at which it expires in the source. A lease gets its full TTL, because the backup does not
+    /// record renewals.
+    /// </summary>
+    private KvEntry Convert(BackupEntry entry, ILookup<string, BackupLease> leases)
+    {
+        var ttl = entry.Expires is null ? null : entry.AsOf(time.GetUtcNow()).TimeToLive;
+        var converted = new KvEntry(entry.Key, entry.Value, 0, 0, Math.Min(entry.Version, long.MaxValue), default);
+        if (entry.Lease is not { } id) return converted with { TimeToLive = ttl };
+        var lease = leases[BackupLease.NameIn(entry.Keyspace, id)].Concat(leases[id]).FirstOrDefault();
+        var full = lease is null ? ttl ?? Restorer.UnknownLeaseTtl : TimeSpan.FromMilliseconds(lease.TtlMs);
+        return converted with
+        {
+            Lease = new KvLeaseId(ulong.Parse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)),
+            TimeToLive = full > KvLeases.TimeToLiveMin ? full : KvLeases.TimeToLiveMin,
+        };
+    }
+}

@@ -1,0 +1,39 @@
+using KvStore.Cli.Output;
+using KvStore.Client.Standby;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>Describes the role of a cluster.</summary>
+internal static class StandbyStatus
+{
+    public static CommandOutput Describe(KvClusterRole role)
+    {
+        var isStandby = role.Kind is KvClusterRoleKind.Standby or KvClusterRoleKind.Promoting;
+        return CommandOutput.One(("role", NameOf(role.Kind)),
+            ("source", role.SourceClusterId.Length > 0 ? role.SourceClusterId : null),
+            ("applied_until", role.AppliedUntil is { } applied ? BackupCommand.Format(applied) : null),
+            ("lag_s", isStandby && role.AppliedUntil is { } until ? LagSeconds(until) : null),
+            ("promotable", isStandby && role.AppliedUntil is not null));
+    }
+
+    /// <summary>Returns a sentence about a cluster that accepts no writes, or null for a primary.</summary>
+    public static string? Explain(KvClusterRole? role) => role switch
+    {
+        null or { Kind: KvClusterRoleKind.Primary } => null,
+        { Kind: KvClusterRoleKind.ReadOnly } => "the cluster is read-only",
+        { AppliedUntil: { } until } =>
+            $"the cluster is a standby with the writes before {BackupCommand.Format(until)}, {LagSeconds(until)} s ago",
+        _ => "the cluster is a standby that has not loaded a full backup yet",
+    };
+
+    private static long LagSeconds(DateTimeOffset applied) =>
+        Math.Max(0, (long)(DateTimeOffset.UtcNow - applied).TotalSeconds);
+
+    private static string NameOf(KvClusterRoleKind kind) => kind switch
+    {
+        KvClusterRoleKind.Standby => "standby",
+        KvClusterRoleKind.ReadOnly => "read-only",
+        KvClusterRoleKind.Promoting => "promoting",
+        _ => "primary",
+    };
+}

@@ -1,0 +1,57 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Client.Standby;
+using KvStore.Protocol.V1;
+using StandbyClient = KvStore.Protocol.V1.Standby.StandbyClient;
+
+namespace KvStore.Client.Internal;
+
+/// <inheritdoc/>
+internal sealed class StandbyCalls(KvClient client) : IKvStandby
+{
+    private readonly RetryingCalls _calls = new(client);
+
+    public async Task<KvClusterRole> GetRoleAsync(CancellationToken cancellationToken = default) => KvClusterRole.From(
+        await CallAsync("get_role", (node, options) => new StandbyClient(node).GetRoleAsync(new(), options),
+            cancellationToken).ConfigureAwait(false));
+
+    public Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(expected);
+        ArgumentNullException.ThrowIfNull(role);
+        var request = new SetRoleRequest
+        {
+            ExpectedFence = expected.Fence, ExpectedStep = expected.Step, Next = role.ToMessage(),
+        };
+        return CallAsync("set_role", (node, options) => new StandbyClient(node).SetRoleAsync(request, options),
+            cancellationToken);
+    }
+
+    public Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<KvEntry> entries,
+        CancellationToken cancellationToken = default)
+    {
+        var request = new ReplicateRequest { Keyspace = keyspace, Fence = fence, Batch = batch };
+        request.Records.Add(entries.Select(entry => new ReplicatedRecord
+        {
+            Key = UnsafeByteOperations.UnsafeWrap(entry.Key.Memory),
+            Value = UnsafeByteOperations.UnsafeWrap(entry.Value.Memory),
+            Version = entry.Version, SourceLease = entry.Lease.Value,
+            TtlMs = entry.TimeToLive is { } ttl ? KeyTtl.ToMilliseconds(ttl) : 0,
+        }));
+        return CallAsync("replicate", (node, options) => new StandbyClient(node).ReplicateAsync(request, options),
+            cancellationToken);
+    }
+
+    public Task ReplaceUsersAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default)
+    {
+        var request = new ExportedUsers { Content = ByteString.CopyFrom(exported.Span), Replaces = true };
+        return CallAsync("replace_users",
+            (node, options) => new Protocol.V1.Users.UsersClient(node).ImportAsync(request, options),
+            cancellationToken);
+    }
+
+    private Task<T> CallAsync<T>(string operation, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
+        CancellationToken cancellationToken) =>
+        _calls.CallAsync($"standby.{operation}", operation.Replace('_', ' '), group: 0, client.Options.Timeout,
+            (node, options) => send(node, options).ResponseAsync, cancellationToken);
+}

@@ -1,0 +1,40 @@
+using System.ComponentModel;
+
+namespace KvStore.Client.Standby;
+
+/// <summary>
+/// The calls with which the package KvStore.Backup runs a standby. They require cluster version 6 and the permission to
+/// administer the cluster. Thread-safe, and each call can be retried.
+/// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface IKvStandby
+{
+    /// <summary>Returns the role, including every change that was acknowledged before the call.</summary>
+    Task<KvClusterRole> GetRoleAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Replaces the role. With a new fence, the call returns when every group enforces the role.</summary>
+    /// <param name="expected">The role as it was read.</param>
+    /// <param name="role">Has a greater fence and step 0, or the same fence and kind and the next step.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    /// <exception cref="KvPreconditionFailedException">The role has changed since it was read.</exception>
+    Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken cancellationToken = default);
+
+    /// <summary>Writes entries to a standby. If the call fails, some of them may have been written.</summary>
+    /// <param name="keyspace">The keyspace of the entries.</param>
+    /// <param name="fence">The current <see cref="KvClusterRole.Fence"/>.</param>
+    /// <param name="batch">A number that must not decrease under one fence, so that late calls are refused.</param>
+    /// <param name="entries">
+    /// The entries in strictly ascending key order. Version 0 deletes a key. An entry with a lease has the source
+    /// cluster's lease id, and the full TTL of that lease. Revisions are ignored.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    /// <exception cref="KvPreconditionFailedException">The fence or the batch is outdated.</exception>
+    Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<KvEntry> entries,
+        CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Imports exported users and roles, and deletes all others. The calling user and its roles are kept. The call
+    /// requires the permission to administer users.
+    /// </summary>
+    Task ReplaceUsersAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default);
+}

@@ -1,0 +1,54 @@
+using System.ComponentModel;
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Standby;
+
+/// <summary>The role of a cluster, and the progress of a standby.</summary>
+public sealed record KvClusterRole
+{
+    /// <summary>Whether the cluster accepts writes.</summary>
+    public KvClusterRoleKind Kind { get; init; }
+
+    /// <summary>The id of the cluster whose backup this one follows or has followed, or empty.</summary>
+    public string SourceClusterId { get; init; } = "";
+
+    /// <summary>For a read-only cluster, the id of the standby whose switchover has closed it, or empty.</summary>
+    public string SuccessorClusterId { get; init; } = "";
+
+    /// <summary>The ids of the clusters that this one has replaced by a promotion, newest first.</summary>
+    public IReadOnlyList<string> PredecessorIds { get; init; } = [];
+
+    /// <summary>
+    /// The time before which the standby has all writes of its source. It is null until a full backup is loaded, and
+    /// the standby cannot be promoted meanwhile.
+    /// </summary>
+    public DateTimeOffset? AppliedUntil { get; init; }
+
+    /// <summary>A number that increases when the kind changes or another process takes over.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ulong Fence { get; init; }
+
+    /// <summary>The number of changes under this fence.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ulong Step { get; init; }
+
+    /// <summary>The follower's own state. It is empty in a cluster map.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KvBytes Position { get; init; }
+
+    internal static KvClusterRole From(ClusterRole role) => new()
+    {
+        Kind = (KvClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, Position = role.Position.Memory,
+        SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
+        PredecessorIds = [.. role.PredecessorIds],
+        AppliedUntil = role.AppliedSecond == 0 ? null : DateTimeOffset.FromUnixTimeSeconds((long)role.AppliedSecond),
+    };
+
+    internal ClusterRole ToMessage() => new()
+    {
+        Kind = (ClusterRoleKind)Kind, Fence = Fence, Step = Step, Position = ByteString.CopyFrom(Position.Span),
+        SourceClusterId = SourceClusterId, SuccessorClusterId = SuccessorClusterId, PredecessorIds = { PredecessorIds },
+        AppliedSecond = (ulong)(AppliedUntil?.ToUnixTimeSeconds() ?? 0),
+    };
+}

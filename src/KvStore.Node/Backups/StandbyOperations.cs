@@ -1,0 +1,127 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Standby;
+
+namespace KvStore.Node.Backups;
+
+/// <summary>
+/// Reads and changes the role of the cluster, and writes a follower's records. Any node can do so. Every operation is
+/// idempotent and thread-safe, and reports errors as <see cref="NodeException"/>.
+/// </summary>
+internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls calls, HandOffWaits waits)
+{
+    /// <summary>The size limit of a role, which every checkpoint of the meta group stores.</summary>
+    private const int RoleBytesMax = 1 << 20;
+
+    private ClusterMap Map => replicas.View.Map?.Require(ClusterFeature.Standby)
+        ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+
+    /// <summary>Returns the role, including every change that was acknowledged before the call.</summary>
+    public async Task<ClusterRoleRecord> ReadRoleAsync(MonotonicTime deadline) =>
+        (await NewestMapAsync(deadline)).Role ?? new ClusterRoleRecord();
+
+    /// <summary>Changes the role. If the change has a new fence, it returns when every group enforces it.</summary>
+    public async Task SetRoleAsync(SetClusterRole change, MonotonicTime deadline)
+    {
+        var next = change.Next;
+        if (!Enum.IsDefined(next.Kind) || next.AppliedSecond > (ulong)DateTimeOffset.MaxValue.ToUnixTimeSeconds())
+            throw Error(NodeErrorCode.InvalidArgument, "next: kind or applied_second is out of range");
+        if (next.CalculateSize() > RoleBytesMax)
+            throw Error(NodeErrorCode.InvalidArgument, $"next: the role exceeds the limit of {RoleBytesMax} bytes");
+        if (next.Step == 0 ? next.Fence <= change.ExpectedFence
+            : (next.Fence, next.Step) != (change.ExpectedFence, change.ExpectedStep + 1))
+            throw Error(NodeErrorCode.InvalidArgument, "next: expected a greater fence and step 0, or the next step");
+        if (Map.Role is { } known && known.Fence == next.Fence && known.Kind != next.Kind)
+            throw Error(NodeErrorCode.InvalidArgument, "next: another kind requires a greater fence");
+        await CallAsync([(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { SetRole = change } })], deadline);
+        if (next.Step > 0) return;
+        // A group that is added later gets the role with its first range, from the map or from one of these groups.
+        var adopt = new GroupCommand { AdoptRole = GroupRole.Of(next) };
+        for (var informed = new HashSet<GroupId>(); ;)
+        {
+            var groups = (await NewestMapAsync(deadline)).Groups.Select(group => group.Id).Where(informed.Add).ToList();
+            if (groups.Count == 0) return;
+            await CallAsync(groups.Select(group => (group, adopt)), deadline);
+        }
+    }
+
+    /// <summary>Writes records to their ranges. If it fails, some ranges may have been written.</summary>
+    public async Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<ReplicatedRecord> records,
+        MonotonicTime deadline)
+    {
+        var map = Map.FindKeyspace(keyspace) is null ? await NewestMapAsync(deadline) : Map;
+        var id = map.FindKeyspace(keyspace)?.Id
+            ?? throw Error(NodeErrorCode.NotFound, $"there is no keyspace '{keyspace}'");
+        var commands = new List<(GroupId Group, GroupCommand Command)>();
+        var (range, previous) = (default(RangeDescriptor), ReadOnlyMemory<byte>.Empty);
+        foreach (var record in records)
+        {
+            if (range?.Contains(record.Key.Span) != true)
+            {
+                range = map.Resolve(id, record.Key.Span)!;
+                commands.Add((range.Group, new GroupCommand
+                {
+                    Replicate = new() { Fence = fence, Batch = batch, RangeId = range.Id.Value, Epoch = range.Epoch },
+                }));
+            }
+            var limits = CommandLimits.Frozen(range.IsEtcd, map.ClusterVersion);
+            if (FindProblem(record, previous.Span, limits) is { } problem)
+                throw Error(NodeErrorCode.InvalidArgument, $"records: {problem}");
+            commands[^1].Command.Replicate.Records.Add(record);
+            previous = record.Key.Memory;
+        }
+        await CallAsync(commands, deadline);
+    }
+
+    private static string? FindProblem(ReplicatedRecord record, ReadOnlySpan<byte> previous, CommandLimits limits) =>
+        record.Key.Span.SequenceCompareTo(previous) <= 0 ? "the keys must not be empty, and must ascend strictly"
+        : record.Key.Length > limits.LongestKey ? $"a key is longer than {limits.LongestKey} bytes"
+        : record.Value.Length > limits.ValueBytesMax ? $"a value is longer than {limits.ValueBytesMax} bytes"
+        : record.Version > CounterLimits.ValueMax ? $"a version is greater than {CounterLimits.ValueMax}"
+        : record.TtlMs > KeyTtl.MillisecondsMax ? $"a TTL is longer than {KeyTtl.MillisecondsMax} ms"
+        : record.SourceLease != 0 && record.TtlMs < LeaseLimits.TimeToLiveMin.TotalMilliseconds
+            ? "the TTL of a lease is shorter than one second"
+        : null;
+
+    private async Task<ClusterMap> NewestMapAsync(MonotonicTime deadline)
+    {
+        var revision = (await AskAsync(completed => calls.ReadMapRevision(deadline, completed))).Revision.Value;
+        return await waits.WaitAsync(() => replicas.View.Map?.Revision >= revision, deadline) ? Map
+            : throw Error(NodeErrorCode.Unavailable, "this node has not received the newest cluster map in time");
+    }
+
+    /// <summary>Proposes all commands at once, and throws the first failure.</summary>
+    private async Task CallAsync(IEnumerable<(GroupId Group, GroupCommand Command)> commands, MonotonicTime deadline)
+    {
+        var proposals = commands.Select(each => AskAsync(completed => calls.Call(each.Group, each.Command, deadline,
+            each.Command.Replicate is null ? CallRetry.UntilAnswered : CallRetry.WhenRefused, completed)));
+        foreach (var result in await Task.WhenAll(proposals))
+        {
+            if (result.Status == CommandStatus.EpochNotMatch)
+                throw Error(NodeErrorCode.Unavailable, "a range is moving, or has not received the fence; try again");
+            if (result.Status != CommandStatus.Ok)
+                throw Error(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
+        }
+    }
+
+    private static async Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        send((_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        return await done.Task;
+    }
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

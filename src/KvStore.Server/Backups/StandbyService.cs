@@ -1,0 +1,69 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using Stored = KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Backups;
+
+/// <summary>Implements kvstore.v1.Standby.</summary>
+internal sealed class StandbyService(KvNode node, ITimeSource time) : Standby.StandbyBase
+{
+    /// <summary>Converts a role, without the follower's position.</summary>
+    public static ClusterRole Describe(Stored.ClusterRoleRecord role) => new()
+    {
+        Kind = (ClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, AppliedSecond = role.AppliedSecond,
+        SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
+        PredecessorIds = { role.PredecessorIds },
+    };
+
+    /// <summary>The name of a role in JSON.</summary>
+    public static string NameOf(ClusterRole? role) => role?.Kind switch
+    {
+        ClusterRoleKind.Standby => "standby",
+        ClusterRoleKind.ReadOnly => "read-only",
+        ClusterRoleKind.Promoting => "promoting",
+        _ => "primary",
+    };
+
+    public override Task<ClusterRole> GetRole(GetRoleRequest request, ServerCallContext context) =>
+        Errors.AnswerAsync(async () =>
+        {
+            var role = await node.Standby.ReadRoleAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            return new ClusterRole(Describe(role)) { Position = role.Position };
+        });
+
+    public override Task<SetRoleResponse> SetRole(SetRoleRequest request, ServerCallContext context) =>
+        Errors.AnswerAsync(async () =>
+        {
+            var next = request.Next ?? new ClusterRole();
+            var change = new Stored.SetClusterRole
+            {
+                ExpectedFence = request.ExpectedFence, ExpectedStep = request.ExpectedStep,
+                Next = new Stored.ClusterRoleRecord
+                {
+                    Kind = (Stored.ClusterRoleKind)next.Kind, Fence = next.Fence, Step = next.Step,
+                    SourceClusterId = next.SourceClusterId, SuccessorClusterId = next.SuccessorClusterId,
+                    PredecessorIds = { next.PredecessorIds }, AppliedSecond = next.AppliedSecond,
+                    Position = next.Position,
+                },
+            };
+            await node.Standby.SetRoleAsync(change, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            return new SetRoleResponse();
+        });
+
+    public override Task<ReplicateResponse> Replicate(ReplicateRequest request, ServerCallContext context) =>
+        Errors.AnswerAsync(async () =>
+        {
+            var records = request.Records.Select(record => new Stored.ReplicatedRecord
+            {
+                Key = record.Key, Value = record.Value, Version = record.Version, TtlMs = record.TtlMs,
+                SourceLease = record.SourceLease,
+            });
+            await node.Standby.ReplicateAsync(RangeResolver.OrDefault(request.Keyspace), request.Fence, request.Batch,
+                records, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            return new ReplicateResponse();
+        });
+}

@@ -1,0 +1,30 @@
+using System.Diagnostics.Metrics;
+using KvStore.Node;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Metrics;
+
+/// <summary>Reports a standby from replicated state, so that a follower that is not running is noticed.</summary>
+internal static class StandbyMetrics
+{
+    public static void Describe(Meter meter, KvNode node)
+    {
+        meter.CreateObservableGauge("kvstore_cluster_read_only",
+            () => node.Map?.Role?.Kind == ClusterRoleKind.ReadOnly ? 1 : 0,
+            description: "1 if a switchover or `kvctl standby close` has closed the cluster to writes. Investigate if "
+            + "it is 1 on a cluster that applications use.");
+        OnStandby("kvstore_standby_applied_timestamp_seconds", applied => applied,
+            "The Unix time before which a standby has all writes. The series is absent on other clusters. Investigate "
+            + "if it is 0, which means that no full backup is loaded and the standby cannot be promoted.");
+        OnStandby("kvstore_standby_lag_seconds", LagSeconds,
+            "Time since `kvstore_standby_applied_timestamp_seconds`. Investigate if it exceeds the follower's delay by "
+            + "minutes.");
+
+        void OnStandby(string name, Func<long, long> value, string description) =>
+            meter.CreateObservableGauge<long>(name,
+                () => node.Map?.Role is { Kind: ClusterRoleKind.Standby or ClusterRoleKind.Promoting } role
+                    ? [new Measurement<long>(value((long)role.AppliedSecond))] : [], description: description);
+    }
+
+    public static long LagSeconds(long applied) => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - applied);
+}

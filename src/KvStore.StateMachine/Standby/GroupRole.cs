@@ -1,0 +1,24 @@
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Standby;
+
+/// <summary>
+/// A group's copy of the cluster's role, which decides during apply whether clients may write. Only the apply worker
+/// changes it, and any thread may read it.
+/// </summary>
+internal sealed class GroupRole
+{
+    private volatile GroupRoleRecord? _record;
+
+    /// <summary>The role, or null if the cluster has always been a primary. The message must not be modified.</summary>
+    public GroupRoleRecord? Record { get => _record; set => _record = value; }
+
+    public ulong Fence => _record?.Fence ?? 0;
+
+    /// <summary>Whether the group refuses the writes of clients, and expires neither keys nor leases.</summary>
+    public bool IsClosed => _record is { Kind: not ClusterRoleKind.Primary };
+
+    /// <summary>Returns the role that the groups of a cluster must have, or null if it has never changed.</summary>
+    public static GroupRoleRecord? Of(ClusterRoleRecord? cluster) =>
+        cluster is null ? null : new GroupRoleRecord { Kind = cluster.Kind, Fence = cluster.Fence };
+}

@@ -1,0 +1,48 @@
+using KvStore.StateMachine.Leases;
+
+namespace KvStore.StateMachine.Standby;
+
+/// <summary>
+/// The leases with which a group of a standby replaces those of the source cluster. The backup records no renewals, so
+/// they have no deadline until the promotion. Each ends with its last key.
+/// </summary>
+internal sealed class ReplacementLeases
+{
+    private readonly LeaseTable _leases;
+    private readonly Dictionary<(KeyspaceId Keyspace, ulong Source), Lease> _bySource;
+
+    /// <param name="leases">The group's leases, which must have been restored.</param>
+    public ReplacementLeases(LeaseTable leases)
+    {
+        _leases = leases;
+        _bySource = leases.All.Where(lease => lease is { Source: not 0, Phase: LeasePhase.Live })
+            .ToDictionary(lease => (lease.Keyspace, lease.Source));
+        leases.Ended += id =>
+        {
+            if (leases.Find(id) is { Source: not 0 } ended) _bySource.Remove((ended.Keyspace, ended.Source));
+        };
+    }
+
+    /// <param name="keyspace">The etcd keyspace to which the lease belongs, or none.</param>
+    /// <param name="source">The id of the lease in the source cluster.</param>
+    /// <param name="timeToLive">The TTL of a new lease, in microseconds.</param>
+    public LeaseId FindOrGrant(KeyspaceId keyspace, ulong source, ulong timeToLive)
+    {
+        if (_bySource.TryGetValue((keyspace, source), out var lease)) return lease.Id;
+        _leases.SkipChosenNumbers();
+        lease = _leases.Grant(LeaseId.None, timeToLive, endsWithKeys: true, keyspace: keyspace);
+        (lease.Source, lease.Deadline, _bySource[(keyspace, source)]) = (source, ulong.MaxValue, lease);
+        return lease.Id;
+    }
+
+    /// <summary>Turns them into ordinary leases that have just been granted.</summary>
+    public void StartTtls()
+    {
+        foreach (var lease in _bySource.Values)
+        {
+            lease.Source = 0;
+            _leases.StartTtl(lease);
+        }
+        _bySource.Clear();
+    }
+}

@@ -1,0 +1,67 @@
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Standby;
+
+/// <summary>
+/// Applies the changes of a group's role, and the writes of a standby's follower. Each command may be duplicated or
+/// delayed.
+/// </summary>
+internal sealed class StandbyCommands(RangeTable ranges, ReplacementLeases leases, RecordWriter records,
+    StateHasher hash, EntryContext entry)
+{
+    private static readonly CommandResult Done = new(CommandStatus.Ok, default);
+
+    /// <summary>Adopts a role, unless the group has a newer one. Opening the group starts its leases' TTLs.</summary>
+    public CommandResult Adopt(GroupRoleRecord? role)
+    {
+        var current = (entry.Role.Fence, entry.Role.Record?.Batch ?? 0);
+        if (role is null || (role.Fence, role.Batch).CompareTo(current) <= 0) return Done;
+        entry.Role.Record = role;
+        hash.Change(StateChangeKind.RoleAdopted, (ulong)role.Kind, role.Fence, role.Batch);
+        if (!entry.Role.IsClosed) leases.StartTtls();
+        return Done with { HasChanged = true };
+    }
+
+    public CommandResult Apply(Replicate command)
+    {
+        if (entry.Role.Fence < command.Fence
+            || ranges.Find(new RangeRoute(new RangeId(command.RangeId), command.Epoch)) is not { } range)
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
+        if (entry.Role.Record is not { Kind: ClusterRoleKind.Standby or ClusterRoleKind.Promoting } role
+            || role.Fence > command.Fence || role.Batch > command.Batch || range.IsMigrating)
+            return entry.Refuse(new(RefusalCode.RoleChanged));
+        Adopt(new GroupRoleRecord(role) { Batch = command.Batch });
+        var (revision, written) = (range.Revision.Next, 0U);
+        foreach (var record in command.Records)
+            if (Write(range, record, revision, written)) written++;
+        if (written == 0) return Done;
+        range.Advance(revision);
+        range.Publish();
+        return Done with { HasChanged = true };
+    }
+
+    /// <returns>False if the range already has the record.</returns>
+    private bool Write(HostedRange range, ReplicatedRecord record, Revision revision, uint sub)
+    {
+        var key = record.Key.Span;
+        if (record.Version == 0) return records.Delete(range, key, revision, sub);
+        var (lease, deadline) = (LeaseAttachments.None, 0UL);
+        if (record.SourceLease != 0)
+            lease = leases.FindOrGrant(range.Descriptor.IsEtcd ? range.Descriptor.Keyspace : KeyspaceId.None,
+                record.SourceLease, record.TtlMs * 1000).Value;
+        else if (record.TtlMs != 0) deadline = KeyTtl.DeadlineAfter(record.TtlMs, entry.Now);
+        if (range.Store.TryGetNewest(key, out var state)
+            && (state.Version, state.Lease, state.Deadline) == (record.Version, lease, deadline)
+            && range.Store.TryReadNewest(key, out var stored) && stored.Value.Span.SequenceEqual(record.Value.Span))
+            return false;
+        records.Put(range, key, record.Value.Span, revision, sub, lease, record.Version, deadline);
+        return true;
+    }
+}

@@ -1,0 +1,97 @@
+using KvStore.Backup;
+using KvStore.Backup.Standby;
+using KvStore.Client.Standby;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+using static KvStore.Cli.Tests.SimulatedBackups.StandbyScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+public sealed class StandbyPromotionTests
+{
+    [Fact]
+    public void A_promotion_that_is_killed_after_any_step_can_be_repeated()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        scene.Source.Save(3);
+        var steps = 1;
+        while (scene.Kills(steps, () => scene.Promote(scene.Backup))) steps++;
+
+        var point = scene.Promote(backup: null);
+        Assert.Equal(scene.Source.Covered[^1].Until, point);
+        scene.Check(point);
+        Assert.Equal(4, CountOpenRanges(scene.World));
+        Assert.Equal([scene.Source.Covered[^1].Last.ClusterId], scene.Role.PredecessorIds);
+        Assert.All(scene.Cluster.Entries("default"),
+            entry => Assert.True(entry.ModRevision > scene.Source.Writes.Revision));
+        scene.Follow(0);
+        Assert.True(scene.Follower.IsDone);
+    }
+
+    [Fact]
+    public void A_second_that_was_begun_is_finished_from_the_location_or_refused()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        Assert.True(scene.Kills(3, () => scene.Follow(3)));
+
+        Assert.Contains("--allow-torn", Assert.Throws<KvBackupException>(() => scene.Promote(backup: null)).Message,
+            StringComparison.Ordinal);
+        Assert.Equal(KvClusterRoleKind.Standby, scene.Role.Kind);
+        scene.Check(scene.Promote(scene.Backup));
+    }
+
+    [Fact]
+    public void The_backup_of_a_replaced_primary_stops()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        scene.Source.EndKvctl();
+        scene.Promote(scene.Backup);
+
+        Assert.Contains("has replaced this cluster",
+            Assert.Throws<KvBackupException>(() => scene.Source.Save(1)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_switchover_that_is_killed_after_any_step_leaves_at_most_one_cluster_open_and_loses_nothing()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        var aborted = 0;
+        for (var steps = 1; scene.Kills(steps, SwitchOver); steps++)
+        {
+            Assert.Equal(0, Math.Min(CountOpenRanges(scene.Source.World), CountOpenRanges(scene.World)));
+            if (steps % 2 == 0 || scene.Role.Kind == KvClusterRoleKind.Primary) continue;
+            var refusal = Record.Exception(() => Done(scene.Switchover.AbortAsync(scene.Primary, default)));
+            Assert.Equal(StandbyPosition.Of(scene.Role)!.Stage == StandbyStage.Final, refusal is KvBackupException);
+            Assert.Equal(refusal is null ? 4 : 0, CountOpenRanges(scene.Source.World));
+            aborted += refusal is null ? 1 : 0;
+        }
+
+        Assert.NotEqual(0, aborted);
+        scene.Check(scene.Source.Second + 1);
+        Assert.Equal((0, 4), (CountOpenRanges(scene.Source.World), CountOpenRanges(scene.World)));
+        Assert.Throws<KvBackupException>(() => Done(scene.Switchover.AbortAsync(scene.Primary, default)));
+
+        void SwitchOver() => Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, Wait, default));
+    }
+
+    [Fact]
+    public void A_switchover_does_not_close_a_primary_whose_backup_is_not_running()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        scene.Source.Pass(2);
+        var switchover = new Switchover(scene.Standby, scene.Source, scene.Source.Notices, _ =>
+        {
+            scene.Source.Pass(1);
+            return Task.CompletedTask;
+        });
+
+        var failure = Assert.Throws<KvBackupException>(
+            () => Done(switchover.RunAsync(scene.Primary, scene.Backup, TimeSpan.FromSeconds(3), default)));
+        Assert.Contains("kvctl standby abort", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(4, CountOpenRanges(scene.Source.World));
+    }
+}

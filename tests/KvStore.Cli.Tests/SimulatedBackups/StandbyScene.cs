@@ -1,0 +1,116 @@
+using KvStore.Backup;
+using KvStore.Backup.Standby;
+using KvStore.Client;
+using KvStore.Client.Standby;
+using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>A <see cref="BackupScene"/> with a standby, whose virtual time advances only during its calls.</summary>
+internal sealed class StandbyScene : IDisposable
+{
+    public static readonly TimeSpan Wait = TimeSpan.FromSeconds(20);
+
+    public StandbyScene(ulong seed = 1)
+    {
+        Source = new BackupScene(seed);
+        SimulatedSite.Of(Source.Cluster);
+        World = new VirtualCluster(seed + 1, nodes: 1, beside: Source.World)
+        {
+            Configure = options => options with { Token = "standby" },
+        };
+        World.Nodes[0].Start();
+        World.WaitUntilReady();
+        Cluster = new SimulatedCluster(World, Life);
+        (Standby, Primary) = (SimulatedSite.Of(Cluster), SimulatedSite.Of(new SimulatedCluster(Source.World, Life)));
+        Follower = NewFollower();
+    }
+
+    public BackupScene Source { get; }
+
+    /// <summary>The life of the follower and the other standby commands. The backup has its own.</summary>
+    public KvctlLife Life { get; } = new();
+
+    public VirtualCluster World { get; }
+    public SimulatedCluster Cluster { get; }
+    public Site Standby { get; }
+    public Site Primary { get; }
+    public Follower Follower { get; set; }
+    public FollowedBackup Backup => new(Source.Storage, Source.UserKey);
+    public KvClusterRole Role => Done(Standby.Calls.GetRoleAsync());
+    public Switchover Switchover => new(Standby, Source, Source.Notices, SaveAsync);
+
+    public Follower NewFollower(KvStandbyOptions? options = null) =>
+        new(Standby, Backup, options ?? new(), Source, Source.Notices);
+
+    /// <summary>Lets the backup run for some seconds, and then the follower until it has caught up.</summary>
+    public void Follow(int seconds)
+    {
+        Source.Save(seconds);
+        for (var hasAdvanced = true; hasAdvanced;) hasAdvanced = Done(Follower.StepAsync(default));
+    }
+
+    /// <summary>Returns the recovery point in Unix seconds.</summary>
+    public long Promote(FollowedBackup? backup, KvPromotionOptions? options = null) =>
+        Done(new Promotion(Standby, backup, Source, Source.Notices, SaveAsync).RunAsync(options ?? new(), default))
+            .ToUnixTimeSeconds();
+
+    public KvStandbyComparison Verify() => Done(new StandbyVerifier(Standby, Backup, Source, Source.Notices, _ =>
+    {
+        Follow(1);
+        return Task.CompletedTask;
+    }).RunAsync(Primary, Wait, default));
+
+    /// <summary>Runs an action that is killed after some steps. Returns false if it finished before that.</summary>
+    public bool Kills(int steps, Action action)
+    {
+        Life.FailAfter(steps, new IOException("killed"));
+        var failure = Record.Exception(action);
+        var hasFailed = Life.HasFailed;
+        Life.Revive();
+        Assert.True(hasFailed || failure is null, failure?.ToString());
+        return hasFailed;
+    }
+
+    /// <summary>Checks that the standby has the writes before a second, and no later ones.</summary>
+    public void Check(long second) => Source.Writes.Check(second, Cluster.Entries("default"));
+
+    public KvEntry? Find(string key) =>
+        Cluster.Entries("default").Where(entry => entry.KeyText == key).Cast<KvEntry?>().SingleOrDefault();
+
+    /// <summary>Counts the ranges of the default keyspace that accept a write.</summary>
+    public static int CountOpenRanges(VirtualCluster world) => "ahou".Count(letter =>
+    {
+        var range = world.RangeOf($"{letter}/probe");
+        var done = world.Propose(world.LeaderOf(range.Group)!, range, VirtualBatch.Put($"{letter}/probe", ""));
+        world.RunUntil(() => done.IsCompleted, Wait);
+        return Done(done)[0].Status == CommandStatus.Ok;
+    });
+
+    /// <summary>Proposes a command to the standby, and returns the reason for its refusal.</summary>
+    public NodeErrorReason ReasonOf(GroupCommand command)
+    {
+        CommandResult? answer = null;
+        World.Nodes[0].Node.Writes.Propose(World.RangeOf("a").Group, command, World.SoonEnough,
+            CallRetry.UntilAnswered, (_, result, _) => answer = result);
+        World.RunUntil(() => answer is not null, Wait);
+        return NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, answer.GetValueOrDefault(), "").Reason;
+    }
+
+    public void Dispose()
+    {
+        World.Dispose();
+        Source.Dispose();
+    }
+
+    private Task SaveAsync(CancellationToken cancellationToken)
+    {
+        Source.Save(1);
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using KvStore.Client;
+using KvStore.Client.Indexes;
+using KvStore.Client.Transactions;
+using KvStore.Server.Tests.EndToEnd;
+using KvStore.Testing;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>A real standby node beside a real primary node, both operated through kvctl.</summary>
+public sealed class StandbyTests : IAsyncLifetime, IDisposable
+{
+    private readonly string _backups = Directory.CreateTempSubdirectory("kvstore-standby-").FullName;
+    private readonly CancellationTokenSource _stop = new();
+    private KvTestCluster _primary = null!;
+    private KvTestCluster _standby = null!;
+
+    public async Task InitializeAsync()
+    {
+        _primary = await KvTestCluster.StartAsync();
+        _standby = await KvTestCluster.StartAsync(
+            new KvTestClusterOptions { ConfigureNode = node => node with { BootstrapAsStandby = true } });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _primary.DisposeAsync();
+        await _standby.DisposeAsync();
+        Directory.Delete(_backups, recursive: true);
+    }
+
+    public void Dispose() => _stop.Dispose();
+
+    [Fact]
+    public async Task A_standby_follows_keyspaces_refuses_writes_and_takes_over_an_application()
+    {
+        var (source, copy) = (_primary.Client, _standby.Client);
+        await AssertRefusedAsync(() => copy.PutAsync("early", "1").AsTask());
+        await source.Keyspaces.CreateAsync("orders");
+        await source.Keyspace("orders").PutAsync("old", "1");
+        await source.PutAsync("user/1", """{"email":"ada"}""");
+        await source.Indexes.CreateAsync(new("user/", "email", new KvIndexField("/email")) { IsUnique = true });
+        var backup = RunAsync(_primary, "backup", "run", _backups, "--every", "200ms");
+        var follower = RunAsync(_standby, "standby", "run", _backups);
+        await Patiently.UntilAsync(async () => (await copy.Cluster.MapAsync()).Role?.AppliedUntil is not null,
+            "the full backup is loaded");
+
+        await source.Keyspaces.DropAsync("orders");
+        await source.Keyspaces.CreateAsync("orders", new() { QuotaBytes = 1000 });
+        await source.Keyspace("orders").PutAsync("new", "2");
+        await source.Cluster.SplitRangeAsync("m", new KvSplitOptions { Keyspace = "orders" });
+        await source.Keyspace("orders").PutAsync("z", "3");
+        await Patiently.UntilAsync(async () => (await copy.Cluster.MapAsync()).Keyspaces
+            .Any(keyspace => keyspace is { Name: "orders", QuotaBytes: 1000 }), "the keyspace is replaced");
+        Assert.Contains("\"differences\":0", (await BothAsync("verify", "-o", "json")).Replace(" ", ""),
+            StringComparison.Ordinal);
+        await AssertRefusesEverythingAsync(copy);
+
+        // The application's one address leads to the primary, and to the standby after the switchover.
+        var target = _primary.Endpoints[0];
+        await using var application = await KvClient.ConnectAsync(["app.test:1"],
+            new KvClientOptions { DialAddress = url => url.Contains("app.test") ? Volatile.Read(ref target) : url });
+        var held = await application.Locks.AcquireAsync("leader");
+        await using var watch = application.WatchAsync(KvRange.Prefix("user/"),
+            new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+        await application.PutAsync("user/2", """{"email":"bob"}""");
+
+        await BothAsync("switchover");
+        await AssertRefusedAsync(() => application.PutAsync("refused", "1").AsTask());
+        Volatile.Write(ref target, _standby.Endpoints[0]);
+        await Patiently.UntilAsync(
+            async () => await Record.ExceptionAsync(() => application.PutAsync("a", "").AsTask()) is null,
+            "the application follows");
+
+        Assert.Equal((0, 1), ((await follower).ExitCode, (await backup).ExitCode));
+        Assert.NotNull(await copy.GetAsync("a"));
+        Assert.Equal(["new", "z"],
+            await copy.Keyspace("orders").ScanAsync(KvRange.All).Select(entry => entry.KeyText).ToListAsync());
+        await Assert.ThrowsAsync<KvCompactedException>(async () =>
+        {
+            while (await watch.MoveNextAsync()) continue;
+        });
+        await Patiently.FiredAsync(held.Lost);
+        await Assert.ThrowsAsync<KvFencedException>(
+            () => application.PutAsync("b", "", new() { Fence = held.Fence }).AsTask());
+        await Patiently.UntilAsync(
+            async () => (await copy.Indexes.DescribeAsync("user/", "email")).State == KvIndexState.Ready,
+            "it is built");
+        Assert.Equal(2, await copy.Indexes.CountAsync("user/", "email"));
+    }
+
+    private async Task AssertRefusesEverythingAsync(KvClient copy)
+    {
+        await AssertRefusedAsync(() => copy.DeleteAsync("user/1").AsTask());
+        await AssertRefusedAsync(() => copy.Locks.AcquireAsync("leader"));
+        await AssertRefusedAsync(() => copy.Indexes.BeginCreateAsync(new("user/", "other", new KvIndexField("/a"))));
+        await AssertRefusedAsync(() => copy.Transaction().AcrossRanges()
+            .Then(KvOperation.Put("a/1", ""), KvOperation.Put("z/1", "")).CommitAsync().AsTask());
+        Assert.True((await copy.Transaction().AcrossRanges()
+            .Then(KvOperation.Get("a/1"), KvOperation.Get("z/1")).CommitAsync()).Succeeded);
+        using var http = new HttpClient { BaseAddress = new Uri(_standby.Endpoints[0]) };
+        using var body = new StringContent("""{"key":"YQ==","value":"YQ=="}""", null, "application/json");
+        using var etcd = await http.PostAsync(new Uri("/v3/kv/put", UriKind.Relative), body);
+        Assert.Contains("is a standby", await etcd.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        using var put = await http.PutAsync(new Uri("/v1/keyspaces/default/keys/a", UriKind.Relative), body);
+        Assert.Equal(HttpStatusCode.Conflict, put.StatusCode);
+        Assert.Contains("\"STANDBY\"", await put.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(2, (await RunAsync(_standby, "standby", "promote", _backups)).ExitCode);
+    }
+
+    private static async Task AssertRefusedAsync(Func<Task> write) =>
+        Assert.Equal(KvErrorReason.Standby, (await Assert.ThrowsAsync<KvPreconditionFailedException>(write)).Reason);
+
+    private async Task<string> BothAsync(string command, params string[] options)
+    {
+        var run =
+            await RunAsync(_standby, ["standby", command, _backups, "--primary", _primary.Endpoints[0], .. options]);
+        Assert.True(run.ExitCode == 0, run.Error);
+        return run.Output;
+    }
+
+    private Task<CliRun> RunAsync(KvTestCluster cluster, params string[] args) =>
+        Task.Run(() => CliRun.OfBytesAsync([.. args, "--timeout", "1m"], cluster.ConnectionString, [], null,
+            _stop.Token));
+}
