@@ -38,7 +38,7 @@ internal sealed class ExpiryTasks(GroupReplica replica)
 
     public void Run(RaftNode raft, ProposalQueue proposals, GroupClock clock, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule, Role.IsClosed: false })
+        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule, Role: var role })
         {
             _keysAddedSeen = long.MaxValue;
             return;
@@ -47,7 +47,9 @@ internal sealed class ExpiryTasks(GroupReplica replica)
         var (deadline, keysAdded) = (schedule.NextDeadline, schedule.KeysAdded);
         var extraKeys = Math.Clamp(keysAdded - _keysAddedSeen, 0, ExtraKeysMax);
         _keysAddedSeen = keysAdded;
-        if (deadline != KeyTtl.Never && (deadline <= clock.At(now) || clock.Alone(now) >= TimeLogInterval))
+        // A closed group deletes nothing, but must log its time, or a restart would prolong the TTLs.
+        var isDue = !role.IsClosed && deadline <= clock.At(now);
+        if (deadline != KeyTtl.Never && (isDue || clock.Alone(now) >= TimeLogInterval))
             Propose(proposals, (uint)(BatchKeys + extraKeys), now);
     }
 
