@@ -33,7 +33,7 @@ public sealed class KvStandby
     /// Makes an empty cluster a standby, fills it from a continuous backup, and applies the backup's changes until the
     /// standby is promoted or the token is cancelled. Transient failures after the start are logged and retried.
     /// </summary>
-    /// <exception cref="KvBackupException">The cluster is not empty, or another follower has taken over.</exception>
+    /// <exception cref="KvBackupException">The cluster is not empty, or has been promoted.</exception>
     public Task RunAsync(KvBackupStore backup, KvStandbyOptions? options = null,
         CancellationToken cancellationToken = default)
     {

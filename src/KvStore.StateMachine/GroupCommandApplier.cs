@@ -181,6 +181,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta) return Refused;
         var mismatch = new CommandResult(CommandStatus.Mismatch, default);
+        if (RefusedWrites.CheckUsers(_map, command) is { } closed)
+            return entry.Refuse(CommandStatus.FailedPrecondition, default, closed);
         if (command.Identity is null && command.Revision != _users.State.Revision) return mismatch;
         if (command.Revocations is { } list)
         {

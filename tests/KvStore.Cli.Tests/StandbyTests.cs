@@ -68,6 +68,8 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await application.PutAsync("user/2", """{"email":"bob"}""");
 
         await BothAsync("switchover");
+        Assert.Equal(KvIndexState.Ready, (await copy.Indexes.DescribeAsync("user/", "email")).State);
+        await AssertRefusedAsync(() => source.Keyspaces.CreateAsync("late"));
         await AssertRefusedAsync(() => application.PutAsync("refused", "1").AsTask());
         Volatile.Write(ref target, _standby.Endpoints[0]);
         await Patiently.UntilAsync(
@@ -85,9 +87,6 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await Patiently.FiredAsync(held.Lost);
         await Assert.ThrowsAsync<KvFencedException>(
             () => application.PutAsync("b", "", new() { Fence = held.Fence }).AsTask());
-        await Patiently.UntilAsync(
-            async () => (await copy.Indexes.DescribeAsync("user/", "email")).State == KvIndexState.Ready,
-            "it is built");
         Assert.Equal(2, await copy.Indexes.CountAsync("user/", "email"));
     }
 

@@ -23,6 +23,26 @@ internal sealed class ConnectedKeyspaces(IKvClient client, TimeProvider time, No
     public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken) =>
         client.Keyspaces.DropAsync(keyspace, cancellationToken);
 
-    public Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
-        IndexRestorer.DeclareAsync(client, keyspaces, RestoreTarget.WholeCluster, notices, cancellationToken);
+    public async Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken)
+    {
+        await IndexRestorer.DeclareAsync(client, keyspaces, RestoreTarget.WholeCluster, notices, cancellationToken)
+            .ConfigureAwait(false);
+        foreach (var keyspace in keyspaces)
+        {
+            var indexes = keyspace.Indexes?.Select(index => index.ToDefinition(Convert.FromHexString(index.Prefix)));
+            foreach (var index in indexes?.Where(index => index.IsUnique) ?? [])
+            {
+                try
+                {
+                    await client.Keyspace(keyspace.Name).Indexes.CreateAsync(index, null, cancellationToken)
+                        .ConfigureAwait(false);
+                }
+                catch (KvException e) when (e is KvPreconditionFailedException or KvInvalidArgumentException)
+                {
+                    // The source cannot have had this index ready either, unless transactions were torn.
+                    notices.Warn($"the unique index '{index.Name}' is not enforced: {e.Message}");
+                }
+            }
+        }
+    }
 }

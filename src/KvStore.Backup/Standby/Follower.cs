@@ -9,7 +9,8 @@ namespace KvStore.Backup.Standby;
 
 /// <summary>
 /// Keeps a standby up to date with a continuous backup. All progress is stored in the standby, so a follower can be
-/// killed at any time. A follower that starts later takes over, and the earlier one then fails.
+/// killed at any time. A follower that starts later takes over, and the earlier one waits as long as
+/// the standby advances.
 /// </summary>
 internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOptions options, TimeProvider time,
     Notices notices)
@@ -23,6 +24,8 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
 
     private (RoleClaim Claim, StandbyWriter Writer)? _owned;
     private LogApplier? _applier;
+    /// <summary>The progress of the process that has displaced this one, and when it counts as dead.</summary>
+    private (ulong Fence, ulong Step, DateTimeOffset Until)? _rival;
     private bool _hasStarted;
     private DateTimeOffset _nextSearch;
     private string? _warning;
@@ -53,7 +56,7 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
     }
 
     /// <summary>Runs one step, and returns whether it made progress. It may be called again after a failure.</summary>
-    /// <exception cref="KvBackupException">The cluster is not suitable, or another follower has taken over.</exception>
+    /// <exception cref="KvBackupException">The cluster is not suitable.</exception>
     public async Task<bool> StepAsync(CancellationToken cancellationToken)
     {
         if (!await ClaimAsync(cancellationToken).ConfigureAwait(false)) return false;
@@ -94,9 +97,16 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
             (await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).Require(ClusterFeature.Standby);
         var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
         if (_owned?.Claim.TryRefresh(role) == true) return true;
-        if (role.Kind == KvClusterRoleKind.Standby && _owned is not null)
-            throw new KvBackupException(KvBackupError.Failed, "another follower has taken over this standby");
+        if (role.Kind != KvClusterRoleKind.Standby) _rival = null;
+        else if (_owned is not null || (_rival is { } seen && (seen.Fence, seen.Step) != (role.Fence, role.Step)))
+            _rival = (role.Fence, role.Step, time.GetUtcNow() + _intervals.Search);
         (_owned, _applier) = (null, null);
+        if (time.GetUtcNow() < _rival?.Until)
+        {
+            Warn("waiting, because another process has taken over this standby");
+            return false;
+        }
+        _rival = null;
         IsDone = role is { Kind: KvClusterRoleKind.Primary, SourceClusterId.Length: > 0 } && _hasStarted;
         if (role.Kind != KvClusterRoleKind.Standby && role.SourceClusterId.Length == 0)
             await RequireEmptyAsync(cancellationToken).ConfigureAwait(false);
@@ -109,6 +119,9 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
             _hasStarted = true;
             return false;
         }
+        if (options.Delay == TimeSpan.Zero && StandbyPosition.Of(role) is { IsDelayed: true })
+            throw new KvBackupException(KvBackupError.InvalidArgument,
+                "the standby is delayed on purpose. To give up the delay, run the follower with --delay 1s.");
         var wanted = role with { Kind = KvClusterRoleKind.Standby };
         if (StandbyPosition.Of(role) is { } position) wanted = WithOptions(position).StoreIn(wanted);
         var claim = await RoleClaim.TryTakeAsync(site, role, wanted, time, cancellationToken).ConfigureAwait(false);
@@ -163,7 +176,8 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
         if (position is null) notices.Inform($"loading {chosen.Base.Folder.Path} of cluster {source}");
         else notices.Warn($"the backup has a gap, so the standby is replaced by {chosen.Base.Folder.Path}. Until that "
             + "is loaded, reads miss keys and the standby cannot be promoted.");
-        _applier = null;
+        // A new writer imports the users again, because the etcd users vanish with the replaced keyspaces.
+        (_owned, _applier) = ((claim, new StandbyWriter(claim, time)), null);
         await claim.SaveAsync(WithOptions(BaseLoader.Begin(chosen, position)), source!, cancellationToken)
             .ConfigureAwait(false);
         return true;
@@ -177,7 +191,7 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
             : string.CompareOrdinal(window.Log.Files.Name, position.Log) > 0);
 
     private StandbyPosition WithOptions(StandbyPosition position) =>
-        position with { IsDelayed = options.Delay > TimeSpan.Zero, OmitsUsers = options.WithoutUsers };
+        position with { IsDelayed = options.Delay.TotalSeconds > 1, OmitsUsers = options.WithoutUsers };
 
     /// <summary>Reports a problem once for as long as it lasts.</summary>
     private void Warn(string message)

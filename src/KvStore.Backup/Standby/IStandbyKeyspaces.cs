@@ -12,6 +12,6 @@ internal interface IStandbyKeyspaces
 
     Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken);
 
-    /// <summary>Creates the indexes, which the cluster builds once it is open.</summary>
+    /// <summary>Creates the indexes, and waits until the unique ones are built.</summary>
     Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken);
 }

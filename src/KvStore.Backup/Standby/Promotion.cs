@@ -43,7 +43,12 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         while (claim is null)
         {
             var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
-            if (ResultOf(role) is { } done) return done;
+            if (ResultOf(role) is { } done)
+            {
+                if (backup is not null)
+                    await WriteMarkerAsync(backup, role.SourceClusterId, done, cancellationToken).ConfigureAwait(false);
+                return done;
+            }
             var read = RequirePromotable(role);
             if (read.Stage != StandbyStage.Final) RequireReachable(read, options);
             if (backup is not null || read.Begun == read.Applied || options.AllowTornTransactions
@@ -58,34 +63,37 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         }
         if (backup is not null && claim.Position!.Stage != StandbyStage.Final)
             await CatchUpAsync(claim, backup, options, cancellationToken).ConfigureAwait(false);
-        return await FinishAsync(claim, [], cancellationToken).ConfigureAwait(false);
+        return await FinishAsync(claim, closed: null, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Opens a standby at its current position.</summary>
     /// <param name="claim">The claim of the promotion.</param>
-    /// <param name="earlier">The predecessors of the source cluster, if they are known.</param>
+    /// <param name="closed">The role of the primary if a switchover has closed and drained it, or null.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    public async Task<DateTimeOffset> FinishAsync(RoleClaim claim, IEnumerable<string> earlier,
+    public async Task<DateTimeOffset> FinishAsync(RoleClaim claim, KvClusterRole? closed,
         CancellationToken cancellationToken)
     {
         var position = await claim.DropObsoleteAsync(claim.Position!, cancellationToken).ConfigureAwait(false);
         var point = DateTimeOffset.FromUnixTimeSeconds(position.Applied);
+        var map = await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        if (position.Keyspaces.Live.Find(live => !map.Keyspaces.Any(own => own.Name == live.Name && !own.IsDropping))
+            is { } lost)
+            throw new KvBackupException(KvBackupError.Failed, $"the keyspace '{lost.Name}' was dropped on the standby. "
+                + "Set up a new standby, or create the keyspace to continue without its keys.");
         if (position.Begun > position.Applied)
             notices.Warn($"the cluster may have parts of transactions from {RecoveryPoints.Format(point)} on");
-        position = position with { Stage = StandbyStage.Final };
+        position = position with { Stage = StandbyStage.Final, ClosedFence = closed?.Fence ?? 0 };
         await claim.ReplaceAsync(position.StoreIn(claim.Role), time, cancellationToken).ConfigureAwait(false);
         var source = claim.Role.SourceClusterId;
         var leases = position.Leases.ConvertAll(id => new KvLeaseId(id));
         if (backup is not null)
         {
-            var own = (await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterId;
             try
             {
                 var catalog = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
                 leases.AddRange(
                     catalog.Finished.FindLast(full => full.Manifest.ClusterId == source)?.Manifest.KnownLeases ?? []);
-                await new PromotionMarker(source, own, point).WriteAsync(backup.Storage, cancellationToken)
-                    .ConfigureAwait(false);
+                await WriteMarkerAsync(backup, source, point, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or KvBackupException)
             {
@@ -96,10 +104,37 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         await site.Keyspaces.DeclareIndexesAsync(position.Keyspaces.Live, cancellationToken).ConfigureAwait(false);
         await claim.ReplaceAsync(claim.Role with
         {
-            Kind = KvClusterRoleKind.Primary, Position = default,
-            PredecessorIds = [.. earlier.Prepend(source).Take(PredecessorsMax)],
+            Kind = KvClusterRoleKind.Primary, Position = closed is null ? default : claim.Role.Position,
+            PredecessorIds = [.. (closed?.PredecessorIds ?? []).Prepend(source).Take(PredecessorsMax)],
         }, time, cancellationToken).ConfigureAwait(false);
         return point;
+    }
+
+    private async Task WriteMarkerAsync(FollowedBackup location, string source, DateTimeOffset point,
+        CancellationToken cancellationToken)
+    {
+        var own = (await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterId;
+        await new PromotionMarker(source, own, point).WriteAsync(location.Storage, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Fails if the log ends before the wanted time, or at a gap after which the backup continues.</summary>
+    private static async Task RequireCaughtUpAsync(RoleClaim claim, LogApplier applier, FollowedBackup location,
+        long limit, CancellationToken cancellationToken)
+    {
+        var position = claim.Position!;
+        if (position.Applied >= limit) return;
+        var reached = $"the log ends at {RecoveryPoints.Format(position.Applied)}";
+        if (limit != long.MaxValue)
+            throw new KvBackupException(KvBackupError.Failed, $"{reached}, before the recovery point");
+        var backups = await BackupCatalog.ReadAsync(location.Storage, cancellationToken).ConfigureAwait(false);
+        var logs = await LogCatalog.ReadAsync(location.Storage, backups.Finished, cancellationToken)
+            .ConfigureAwait(false);
+        if (logs.Windows.FindLast(window => window.Last.ClusterId == claim.Role.SourceClusterId
+            && window.From <= window.Until && window.Until > position.Applied
+            && (window.Log.Files.Name != position.Log || window.First > applier.BlockedAt)) is { } later)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"{reached}, but after a gap the backup has the writes before {RecoveryPoints.Format(later.Until)}");
     }
 
     private void RequireReachable(StandbyPosition position, KvPromotionOptions options)
@@ -126,12 +161,13 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
             for (var isBehind = true; isBehind;)
                 isBehind = await applier.StepAsync(limit, cancellationToken).ConfigureAwait(false)
                     && applier.BlockedAt is null;
+            await RequireCaughtUpAsync(claim, applier, location, limit, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or KvBackupException)
         {
             throw new KvBackupException((e as KvBackupException)?.Error ?? KvBackupError.Failed,
-                $"{e.Message}. The standby is still closed. Repeat the promotion, without the location if it is lost, "
-                + "or let the follower continue (kvctl standby abort).", e);
+                $"{e.Message}. The standby is still closed. Repeat the promotion, without the location to give up its "
+                + "newer writes, or let the follower continue (kvctl standby abort).", e);
         }
     }
 }

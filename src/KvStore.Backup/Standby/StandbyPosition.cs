@@ -36,6 +36,9 @@ internal sealed record StandbyPosition(string Backup, string Log, long From, lon
     /// <summary>The keyspaces that must be dropped before anything else is done.</summary>
     public List<string>? Obsolete { get; init; }
 
+    /// <summary>The fence under which a switchover has closed and drained the primary, or zero.</summary>
+    public ulong ClosedFence { get; init; }
+
     public bool IsDelayed { get; init; }
 
     public bool OmitsUsers { get; init; }

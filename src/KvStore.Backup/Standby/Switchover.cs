@@ -55,44 +55,54 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
     {
         var (role, own) = await ReadPairAsync(primary, cancellationToken).ConfigureAwait(false);
         if (Promotion.ResultOf(role) is { } done)
-            return (await primary.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false)).SuccessorClusterId == own
-                ? done : throw Failed("the standby was promoted without a switchover. Close the old primary with "
-                    + "kvctl standby close.");
-        if (!Promotion.RequirePromotable(role).Keyspaces.IsComplete)
+            return StandbyPosition.Of(role) is { ClosedFence: > 0 } ? done
+                : throw Failed("the standby was promoted without a switchover, so it may lack writes. Close the old "
+                    + "primary with kvctl standby close.");
+        var position = Promotion.RequirePromotable(role);
+        if (!position.Keyspaces.IsComplete)
             throw Failed("the backup covers only some keyspaces, so a switchover would lose the others");
+        if (position is { IsDelayed: true, Stage: not StandbyStage.Final })
+            throw Failed("the standby is delayed on purpose. To give up the delay, run the follower with --delay 1s.");
         var claim = await RoleClaim.TakeAsync(standby, current =>
         {
             Promotion.RequirePromotable(current);
             return current with { Kind = KvClusterRoleKind.Promoting };
         }, time, cancellationToken).ConfigureAwait(false);
+        var promotion = new Promotion(standby, backup, time, notices, pause);
+        if (claim.Position!.Stage == StandbyStage.Final)
+        {
+            // Nothing is applied any more, so the primary must have stayed closed since its last writes were.
+            var former = await primary.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+            return former.Kind == KvClusterRoleKind.ReadOnly && former.Fence == claim.Position.ClosedFence
+                ? await promotion.FinishAsync(claim, former, cancellationToken).ConfigureAwait(false)
+                : throw Failed("the primary may have accepted writes since the standby stopped following it. Set up "
+                    + "a new standby, or accept their loss with kvctl standby promote.");
+        }
         var state = "The standby is closed, and this attempt has not closed the primary.";
         try
         {
             var writer = new StandbyWriter(claim, time);
             var applier = new LogApplier(claim, writer, backup);
-            var isFinal = claim.Position!.Stage == StandbyStage.Final;
             // The first round shows that the backup is running, and keeps the pause of the second round short.
-            if (!isFinal) await DrainAsync().ConfigureAwait(false);
+            await DrainAsync().ConfigureAwait(false);
             state = "The primary may be closed to writes.";
             var closed = await CloseAsync(primary, own, time, cancellationToken).ConfigureAwait(false);
             state = "The primary is closed to writes.";
             notices.Inform("the primary is closed to writes; waiting for its last ones");
-            if (!isFinal)
-            {
-                await DrainAsync().ConfigureAwait(false);
-                var users = await primary.Cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
-                await writer.WriteUsersAsync(claim.Position, users, cancellationToken).ConfigureAwait(false);
-            }
-            return await new Promotion(standby, backup, time, notices, pause)
-                .FinishAsync(claim, closed.Role.PredecessorIds, cancellationToken).ConfigureAwait(false);
+            // A closed primary still deletes the keys of ended leases, so repeat until a round finds nothing new.
+            for (var wasBehind = true; wasBehind;) wasBehind = await DrainAsync().ConfigureAwait(false);
+            var users = await primary.Cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
+            await writer.WriteUsersAsync(claim.Position, users, cancellationToken).ConfigureAwait(false);
+            return await promotion.FinishAsync(claim, closed.Role, cancellationToken).ConfigureAwait(false);
 
-            Task DrainAsync() => ApplyAllAsync(claim, applier, primary, timeout, cancellationToken);
+            Task<bool> DrainAsync() => ApplyAllAsync(claim, applier, primary, timeout, cancellationToken);
         }
         catch (Exception e) when (e is KvException or KvBackupException or IOException or OperationCanceledException)
         {
+            var back = claim.Position.Stage == StandbyStage.Final ? "It is too late to go back."
+                : "To go back, run kvctl standby abort with the same --primary.";
             throw new KvBackupException(KvBackupError.Failed, $"the switchover stopped: {e.Message.TrimEnd('.')}. "
-                + $"{state} To go forward, repeat the switchover. To go back, run kvctl standby abort with the same "
-                + "--primary.", e);
+                + $"{state} To go forward, repeat the switchover. {back}", e);
         }
     }
 
@@ -129,22 +139,24 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
     }
 
     /// <summary>Applies every write that the primary has now. It compares revisions, so no clock matters.</summary>
-    private async Task ApplyAllAsync(RoleClaim claim, LogApplier applier, Site primary, TimeSpan timeout,
+    /// <returns>Whether the primary had writes that the applier had not read before.</returns>
+    private async Task<bool> ApplyAllAsync(RoleClaim claim, LogApplier applier, Site primary, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         var snapshot = await PrimarySnapshot.TakeAsync(primary.Cluster, cancellationToken).ConfigureAwait(false);
         var (started, saved) = (time.GetTimestamp(), default(long?));
+        var wasBehind = applier.Last is not { } last || !snapshot.IsSavedBy(last);
         while (true)
         {
             var hasAdvanced = await applier.StepAsync(long.MaxValue, cancellationToken).ConfigureAwait(false);
             if (snapshot.IsSavedBy(applier.Last!) && snapshot.HasDefinitionsOf(applier.Last!))
                 saved ??= applier.Last!.Number;
-            if (claim.Position!.Segment > saved) return;
+            if (claim.Position!.Segment > saved) return wasBehind;
             if (hasAdvanced && applier.BlockedAt is null) started = time.GetTimestamp();
             else if (time.GetElapsedTime(started) < timeout) await pause(cancellationToken).ConfigureAwait(false);
             else
                 throw Failed($"the backup has not stored the primary's newest writes within {timeout.TotalSeconds} s. "
-                    + "Make sure that kvctl backup run is running");
+                    + "Make sure that kvctl backup run is running, and that the follower has not reported a gap");
         }
     }
 

@@ -37,7 +37,8 @@ internal sealed class IndexBuilder(ReplicaRegistry replicas, GroupCalls calls, K
     /// <summary>The cluster map, or null unless this node should build indexes. A standby builds none.</summary>
     private ClusterMap? LeaderMap => replicas.View.Find(GroupId.Meta) is { View.IsLeader: true, StoppedReason: null }
         && !isStopping() && failure.Exception is null
-        && replicas.View.Map is { Role: null or { Kind: ClusterRoleKind.Primary } } map ? map : null;
+        && replicas.View.Map is { Role: null or { Kind: ClusterRoleKind.Primary or ClusterRoleKind.Promoting } } map
+        ? map : null;
 
     /// <summary>Starts the builds that should be running.</summary>
     public void StartBuilds()

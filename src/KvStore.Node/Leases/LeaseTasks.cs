@@ -28,11 +28,12 @@ internal sealed class LeaseTasks(GroupReplica replica, GroupCalls calls)
 
     public void Run(RaftNode raft, ProposalQueue proposals, GroupClock clock, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { Role.IsClosed: false } machine) return;
+        if (raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
         var agenda = machine.Leases.Agenda;
-        if (agenda.IsCollecting || agenda.NextDeadline <= clock.At(now) || agenda.ExtendedIn < raft.Term
-            || (agenda.NextDeadline != ulong.MaxValue && clock.Alone(now) >= TimeLoggingInterval))
-            Advance(proposals, now);
+        var isDue = agenda.NextDeadline <= clock.At(now) || agenda.ExtendedIn < raft.Term
+            || (agenda.NextDeadline != ulong.MaxValue && clock.Alone(now) >= TimeLoggingInterval);
+        // A closed group ends no lease, but finishes those that have ended.
+        if (agenda.IsCollecting || (isDue && !machine.Role.IsClosed)) Advance(proposals, now);
         _releases.Run(agenda.Releases, now);
     }
 

@@ -114,6 +114,7 @@ internal sealed class UserEdits(UserTable table)
     public ChangeUsers Replace(UsersState saved, uint importer)
     {
         var (change, own) = (Import(saved, importer), table.FindUser(importer));
+        change.IsFromFollower = true;
         change.DeletedUsers.Add(table.State.Users.Where(user => user != own).Select(user => user.Name)
             .Except(saved.Users.Select(user => user.Name)));
         change.DeletedRoles.Add(table.State.Roles.Select(role => role.Name)

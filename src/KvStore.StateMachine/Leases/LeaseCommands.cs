@@ -123,7 +123,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     private CommandResult Advance()
     {
-        var ended = leases.EndDue();
+        var ended = entry.Role.IsClosed ? 0 : leases.EndDue();
         var deleted = DeleteKeys();
         return ended + deleted > 0 ? Changed : Done;
     }

@@ -63,7 +63,8 @@ internal static class ClusterMapChanges
                 SetRole(map, command.SetRole),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadPrefixChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
-                KeyspaceChanges.Apply(map, command),
+                RefusedWrites.CheckKeyspaces(map, command) is { } readOnly ? MapChange.Refused(readOnly)
+                    : KeyspaceChanges.Apply(map, command),
             _ => MapChange.Refused(new(RefusalCode.UnknownMapChange)),
         };
     }

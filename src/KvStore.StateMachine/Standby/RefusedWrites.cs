@@ -28,9 +28,24 @@ internal static class RefusedWrites
     public static Refusal? CheckNewIndex(ClusterMap map) =>
         map.Role?.Kind is ClusterRoleKind.Standby or ClusterRoleKind.ReadOnly ? RefusalIn(map.Role.Kind) : null;
 
+    /// <summary>Returns why a change of the users is refused, or null. A read-only cluster would lose it.</summary>
+    public static Refusal? CheckUsers(ClusterMap? map, ChangeUsers command) => map?.Role?.Kind switch
+    {
+        ClusterRoleKind.Standby or ClusterRoleKind.Promoting => null,
+        ClusterRoleKind.ReadOnly when command.Identity is null => RefusalIn(ClusterRoleKind.ReadOnly),
+        _ => command.IsFromFollower ? new Refusal(RefusalCode.RoleChanged) : null,
+    };
+
+    /// <summary>Returns why a keyspace cannot be created or dropped, or null.</summary>
+    public static Refusal? CheckKeyspaces(ClusterMap map, ChangeClusterMap command) =>
+        map.Role?.Kind == ClusterRoleKind.ReadOnly && (command.CreateKeyspace is not null
+            || command.ChangeCase == ChangeClusterMap.ChangeOneofCase.DropKeyspace)
+            ? RefusalIn(ClusterRoleKind.ReadOnly) : null;
+
     private static bool IsWrite(GroupCommand command) => command.CommandCase switch
     {
-        Case.GrantLease or Case.RevokeLease or Case.AdvanceLeases or Case.Migrate => true,
+        Case.GrantLease or Case.Migrate => true,
+        Case.RevokeLease => !command.RevokeLease.Continues,
         Case.AcquireLock or Case.ReleaseLock or Case.ProclaimValue => true,
         Case.PreparePart => command.PreparePart.Kind == PartKind.Transaction
             && command.PreparePart.Shares.Any(share => MayWrite(Transaction.Parser.ParseFrom(share.Transaction))),

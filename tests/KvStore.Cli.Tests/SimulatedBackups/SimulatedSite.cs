@@ -11,6 +11,9 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// <summary>The standby calls on a virtual cluster that has only the built-in keyspaces.</summary>
 internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IStandbyKeyspaces
 {
+    /// <summary>Makes a promotion fail when it can no longer be aborted.</summary>
+    public bool RefusesIndexes { get; set; }
+
     public static Site Of(SimulatedCluster cluster)
     {
         cluster.Keyspaces.AddRange(cluster.Ranges.Select(range => range.Keyspace).Distinct()
@@ -76,7 +79,7 @@ internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, ISta
         throw new NotSupportedException("A built-in keyspace cannot be dropped.");
 
     public Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
-        RequireBuiltIn(keyspaces);
+        RefusesIndexes ? throw new KvUnavailableException("no index can be created") : RequireBuiltIn(keyspaces);
 
     private static Task RequireBuiltIn(IEnumerable<StoredKeyspace> keyspaces)
     {

@@ -2,6 +2,9 @@ using KvStore.Backup;
 using KvStore.Backup.Standby;
 using KvStore.Client;
 using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
@@ -84,8 +87,8 @@ public sealed class StandbyFollowerTests
             () => Done(scene.Standby.Calls.ReplicateAsync("default", fence, 1000, late)));
         Assert.Throws<KvPreconditionFailedException>(
             () => Done(scene.Standby.Calls.ReplicateAsync("default", scene.Role.Fence, 99, late)));
-        Assert.Contains("taken over", Assert.Throws<KvBackupException>(() => Done(first.StepAsync(default))).Message,
-            StringComparison.Ordinal);
+        Assert.False(Done(first.StepAsync(default)));
+        Assert.Contains("taken over", scene.Source.Told[^1], StringComparison.Ordinal);
         Assert.Null(scene.Find("a/late"));
     }
 
@@ -108,7 +111,12 @@ public sealed class StandbyFollowerTests
         }
         Done(scene.Source.Cluster.DeleteAsync("default", "a/deleted", default));
         scene.Source.Save(18);
-        scene.Kills(3, () => scene.Follow(0));
+        Assert.Throws<KvBackupException>(() => scene.Promote(scene.Backup));
+        Done(scene.Switchover.AbortAsync(null, default));
+        scene.Follower = scene.NewFollower();
+        for (var steps = 1; steps < 9 && scene.Role.AppliedUntil is not null; steps++)
+            scene.Kills(steps, () => scene.Follow(0));
+        scene.Follower = scene.NewFollower();
         Assert.Null(scene.Role.AppliedUntil);
         Assert.Throws<KvBackupException>(() => scene.Promote(scene.Backup));
         scene.Follow(2);
@@ -116,6 +124,42 @@ public sealed class StandbyFollowerTests
         Assert.Contains(scene.Source.Told, warning => warning.Contains("is replaced by", StringComparison.Ordinal));
         Assert.Null(scene.Find("a/deleted"));
         scene.Check(scene.Promote(scene.Backup));
+    }
+
+    [Fact]
+    public void Unchanged_users_are_imported_again_after_a_gap()
+    {
+        using var scene = new StandbyScene();
+        scene.Source.Cluster.Users = [1];
+        scene.Follow(5);
+        scene.Source.EndKvctl();
+        Done(scene.Source.Cluster.ReleaseAsync(scene.Source.Covered[0].Last.Name, default));
+        scene.Cluster.Users = [];
+        scene.Follow(12);
+
+        Assert.Equal([1], scene.Cluster.Users);
+    }
+
+    [Fact]
+    public void A_closed_primary_finishes_a_revocation_and_refuses_changes_to_users()
+    {
+        using var scene = new StandbyScene();
+        var (source, world) = (scene.Source.Cluster, scene.Source.World);
+        var lease = Done(source.GrantAsync(TimeSpan.FromMinutes(5), "default", "a", default));
+        foreach (var letter in "ahou")
+            Done(source.PutAsync("default", $"{letter}/leased", "", new() { Lease = lease }, default));
+        scene.Follow(5);
+        world.Nodes[0].Node.Writes.Propose(world.RangeOf("a").Group,
+            new GroupCommand { RevokeLease = new() { Lease = lease.Value } }, world.SoonEnough,
+            CallRetry.UntilAnswered, (_, _, _) => { });
+        Done(Switchover.CloseAsync(scene.Primary, "", scene.Source, default));
+        Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, StandbyScene.Wait, default));
+
+        Assert.DoesNotContain(scene.Cluster.Entries("default"), entry => !entry.Lease.IsNone);
+        Assert.Equal(NodeErrorReason.Standby,
+            StandbyScene.ReasonOf(world, GroupId.Meta, new() { ChangeUsers = new() }));
+        Assert.Equal(CommandStatus.FailedPrecondition, StandbyScene.ResultOf(scene.World,
+            GroupId.Meta, new() { ChangeUsers = new() { IsFromFollower = true } }).Status);
     }
 
     [Fact]
@@ -130,6 +174,9 @@ public sealed class StandbyFollowerTests
         scene.Check(applied.ToUnixTimeSeconds());
 
         Assert.Throws<KvBackupException>(() => scene.Promote(scene.Backup));
+        Assert.Throws<KvBackupException>(() => Done(scene.NewFollower().StepAsync(default)));
+        Assert.Throws<KvBackupException>(
+            () => Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, StandbyScene.Wait, default)));
         var point = scene.Promote(scene.Backup, new() { RecoveryPoint = applied.AddSeconds(3) });
         Assert.Equal(applied.ToUnixTimeSeconds() + 3, point);
         scene.Check(point);

@@ -78,6 +78,25 @@ public sealed class StandbyPromotionTests
     }
 
     [Fact]
+    public void A_switchover_is_not_finished_after_the_primary_was_reopened()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        var site = (SimulatedSite)scene.Standby.Keyspaces;
+        site.RefusesIndexes = true;
+        Assert.Contains("too late", Assert.Throws<KvBackupException>(SwitchOver).Message, StringComparison.Ordinal);
+        site.RefusesIndexes = false;
+        Done(Switchover.ReopenAsync(scene.Primary, Done(scene.Primary.Calls.GetRoleAsync()), scene.Source, default));
+
+        Assert.Throws<KvBackupException>(SwitchOver);
+        Assert.Equal(0, CountOpenRanges(scene.World));
+        scene.Promote(backup: null);
+        Assert.Throws<KvBackupException>(SwitchOver);
+
+        void SwitchOver() => Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, Wait, default));
+    }
+
+    [Fact]
     public void A_switchover_does_not_close_a_primary_whose_backup_is_not_running()
     {
         using var scene = new StandbyScene();

@@ -4,6 +4,7 @@ using KvStore.Client;
 using KvStore.Client.Standby;
 using KvStore.Node;
 using KvStore.Node.Calls;
+using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
@@ -93,13 +94,18 @@ internal sealed class StandbyScene : IDisposable
     });
 
     /// <summary>Proposes a command to the standby, and returns the reason for its refusal.</summary>
-    public NodeErrorReason ReasonOf(GroupCommand command)
+    public NodeErrorReason ReasonOf(GroupCommand command) => ReasonOf(World, World.RangeOf("a").Group, command);
+
+    public static NodeErrorReason ReasonOf(VirtualCluster world, GroupId group, GroupCommand command) =>
+        NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, ResultOf(world, group, command), "").Reason;
+
+    public static CommandResult ResultOf(VirtualCluster world, GroupId group, GroupCommand command)
     {
         CommandResult? answer = null;
-        World.Nodes[0].Node.Writes.Propose(World.RangeOf("a").Group, command, World.SoonEnough,
-            CallRetry.UntilAnswered, (_, result, _) => answer = result);
-        World.RunUntil(() => answer is not null, Wait);
-        return NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, answer.GetValueOrDefault(), "").Reason;
+        world.Nodes[0].Node.Writes.Propose(group, command, world.SoonEnough, CallRetry.UntilAnswered,
+            (_, result, _) => answer = result);
+        world.RunUntil(() => answer is not null, Wait);
+        return answer.GetValueOrDefault();
     }
 
     public void Dispose()
