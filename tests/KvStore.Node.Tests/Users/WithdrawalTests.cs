@@ -19,7 +19,8 @@ public sealed class WithdrawalTests
     [Fact]
     public void No_call_is_let_through_by_users_of_more_than_5_s_ago()
     {
-        for (var seed = 1; seed <= TestSize.Of(3, 10); seed++) Assert.Empty(Run((ulong)seed, node => node.Users.Recent()));
+        for (var seed = 1; seed <= TestSize.Of(3, 10); seed++)
+            Assert.Empty(Run((ulong)seed, node => node.Users.Recent()));
     }
 
     [Fact]

@@ -14,9 +14,9 @@ public sealed class GrpcApiPageTests
         [
             KvReflection.Descriptor, WatchReflection.Descriptor, LeaseReflection.Descriptor, LockReflection.Descriptor,
             ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
-            BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
-            RangesReflection.Descriptor, KeyspacesReflection.Descriptor, IndexReflection.Descriptor,
-            MigrationReflection.Descriptor, DiagnosticsReflection.Descriptor,
+            BackupReflection.Descriptor, StandbyReflection.Descriptor, UsersReflection.Descriptor,
+            MonitoringReflection.Descriptor, RangesReflection.Descriptor, KeyspacesReflection.Descriptor,
+            IndexReflection.Descriptor, MigrationReflection.Descriptor, DiagnosticsReflection.Descriptor,
         ];
         var calls = from file in files
                     from service in file.Services
