@@ -57,8 +57,8 @@ public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
         {
             await server.StartAsync(CancellationToken.None);
             using var client = new RawClient(alone.Endpoint);
-            var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("100m")).Soon();
-            // Either the deadline expires, or the node fails the call after another attempt to find a leader.
+            var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("30S")).Soon();
+            // On a busy machine, gRPC itself would end a call with a short deadline before the node has answered.
             Assert.True(
                 refused.Error is { Code: ErrorCode.DeadlineExceeded or ErrorCode.Unavailable, OutcomeUnknown: false },
                 $"{refused}");

@@ -13,7 +13,7 @@ public sealed class ReflectionTests(SingleNode node) : IClassFixture<SingleNode>
     [
         "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",
         "kvstore.v1.Backup", "kvstore.v1.Cluster", "kvstore.v1.Diagnostics", "kvstore.v1.Election",
-        "kvstore.v1.Keyspaces", "kvstore.v1.Kv", "kvstore.v1.Lease",
+        "kvstore.v1.Indexes", "kvstore.v1.Keyspaces", "kvstore.v1.Kv", "kvstore.v1.Lease",
         "kvstore.v1.Lock", "kvstore.v1.Members", "kvstore.v1.Migration",
         "kvstore.v1.Monitoring", "kvstore.v1.Ranges", "kvstore.v1.Recovery", "kvstore.v1.Standby",
         "kvstore.v1.Users", "kvstore.v1.Watch",

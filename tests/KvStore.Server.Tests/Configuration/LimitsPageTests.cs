@@ -1,5 +1,6 @@
 using System.Globalization;
 using KvStore.Node;
+using KvStore.Node.Indexes;
 using KvStore.Server.Configuration;
 using KvStore.Server.Http;
 using KvStore.Server.Http.Json;
@@ -71,6 +72,11 @@ public sealed class LimitsPageTests
         yield return ("Indexed record", $"1 MiB of JSON. In each index, {Count(IndexLimits.EntriesPerRecordMax)} "
             + $"entries and {Size(IndexLimits.EntryBytesPerRecordMax)}, and {Count(IndexLimits.EntryBytesMax)} bytes "
             + "per entry, which includes the record's key", Precondition);
+        yield return ("Page of an index query",
+            $"{Count(IndexQuery.LimitMax)} records, or about {Size(IndexQuery.PageBytesMax)}",
+            "The page ends with a cursor.");
+        yield return ("Interval deletions before a query in a transaction", "1,000",
+            "The query fails with `INVALID_ARGUMENT`.");
         yield return ("Index entries that one write changes",
             $"{Size(IndexLimits.ChangedBytesMax)}, for {Size(IndexLimits.ExaminedBytesMax)} of records",
             "The request fails with `INVALID_ARGUMENT`. The .NET SDK deletes an interval in steps.");
