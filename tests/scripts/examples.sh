@@ -56,15 +56,22 @@ secured() {
   run "unset KVCTL_ENDPOINTS; $1"
 }
 
+# With a file of keys, the nodes never contact the issuer that an example names.
+modulus=$(openssl genrsa 2048 | openssl rsa -noout -modulus | cut -d= -f2 | basenc -d --base16 | basenc --base64url -w 0)
+echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"${modulus//=/}\"}]}" >keys.json
+
 run "kvctl local up"
 while read -r example; do
-  case $example in "kvctl user "* | "kvctl role "*) ;; *) [ ! -f .kvstore/profile.json ] || anew ;; esac
+  case $example in "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) ;; *) [ ! -f .kvstore/profile.json ] || anew ;; esac
   case $example in
     "kvctl user add "* | "kvctl role grant "*) secured "kvctl role add app && $example" ;;
     "kvctl user password "*) secured "kvctl user add app && echo 'open sesame' | $example" ;;
     "kvctl user grant "*) secured "kvctl user add ada && $example" ;;
     "kvctl role add "*) secured "kvctl role delete app && $example" ;;
-    "kvctl user "* | "kvctl role "*) secured "$example" ;;
+    "kvctl issuer trust "*) trust="$example --keys keys.json"; secured "$trust" ;;
+    "kvctl issuer grant "*) secured "$trust && $example" ;;
+    "kvctl cert revoke "*) secured "rm -r certs && ln -s .kvstore/certs . && kvctl cert create client app && $example" ;;
+    "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) secured "$example" ;;
     "kvctl kubernetes "*) continue ;; # These run only in pods, as chart.sh does.
     "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster, which the drill in manual.sh has.
     "kvctl queue "*) run "kvctl put queue/mails/sequence 0"; run "$example" ;;
