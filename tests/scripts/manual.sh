@@ -46,6 +46,7 @@ run_snippets() { setsid --wait "$snippets" "$@"; }
 # elsewhere COMMAND: true if this script does not run the command. Each line names the reason or the test that runs it.
 elsewhere() {
   case $1 in
+    "tools/soak tests") ;;                                     # It runs tools/test.
     tools/test*) ;;                                            # It runs this script.
     "tools/up --native"*) ;;                                   # tools/test --all builds the same programs
     tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # These need minutes on an idle machine.
