@@ -109,11 +109,13 @@ project small "$(package KvStore.Client $version)" "$(package KvStore.Collection
 features=$root/tests/scripts/packages/Features.cs
 client_program | sed '/^await using var client/a await Features.CheckAsync(client); await CollectionFeatures.CheckAsync(client);' >small/Program.cs
 cp "$features" "$root/tests/scripts/packages/CollectionFeatures.cs" small/
-for kind in Trimmed Aot; do
-  [ $kind = Trimmed ] || command -v clang >/dev/null || command -v gcc >/dev/null || { echo "skipped native: neither clang nor gcc is installed"; continue; }
-  quietly dotnet publish small -c Release --use-current-runtime -p:Publish$kind=true -p:CppCompilerAndLinker="$(command -v clang || command -v gcc)" -o small/$kind
-  tour "packages, $kind" "$KVCTL_ENDPOINTS" small/$kind/app
-done
+# The native compiler also trims the program, and reports the same warnings as trimming alone.
+if linker=$(command -v clang || command -v gcc); then
+  quietly dotnet publish small -c Release --use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker="$linker" -o small/native
+  tour "packages, native" "$KVCTL_ENDPOINTS" small/native/app
+else
+  echo "skipped native: neither clang nor gcc is installed"
+fi
 
 # The program carries the .NET 8 runtime, so it cannot roll forward. The framework also selects C# 12.
 project net8 "$(package KvStore.Client $version)"
