@@ -16,7 +16,7 @@ internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOption
     Notices notices)
 {
     /// <summary>
-    /// How often the location is polled, and how long a log may stand still before all backups are searched for a new
+    /// How often the location is polled, and how long a log may stall before all backups are searched for a new
     /// start. An idle log in an object store grows only every two minutes, and each request costs money.
     /// </summary>
     private readonly (TimeSpan Poll, TimeSpan Search) _intervals = backup.Storage.ChargesPerRequest
