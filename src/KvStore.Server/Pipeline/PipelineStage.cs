@@ -8,8 +8,8 @@ internal abstract class PipelineStage(StageScope scope)
     public StageScope RunsPer => scope;
 
     /// <summary>
-    /// Returns a handler that runs this stage around the next one. It is called at startup, and returns
-    /// <paramref name="next"/> for a method that the stage does not concern.
+    /// Returns a handler that runs this stage around the next one. It returns <paramref name="next"/> for a method that
+    /// the stage does not concern. It is called when a method is first used, possibly by several threads at once.
     /// </summary>
     public abstract CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next)

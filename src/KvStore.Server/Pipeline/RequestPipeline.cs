@@ -37,8 +37,17 @@ internal sealed class RequestPipeline(params PipelineStage[] stages)
     public Method<TRequest, TResponse> Marshal<TRequest, TResponse>(ApiMethod method,
         Method<TRequest, TResponse> wire) => stages.Aggregate(wire, (inner, stage) => stage.Marshal(method, inner));
 
+    /// <summary>
+    /// Wraps the handler at its first call. A native program creates the generic types of each stage and method at run
+    /// time, which for all methods together would take half of the CPU time of its start.
+    /// </summary>
     private static CallHandler<TRequest, TResponse> Compose<TRequest, TResponse>(IEnumerable<PipelineStage> chosen,
         ApiMethod method, CallHandler<TRequest, TResponse> handler)
         where TRequest : class
-        where TResponse : class => chosen.Reverse().Aggregate(handler, (next, stage) => stage.Wrap(method, next));
+        where TResponse : class
+    {
+        CallHandler<TRequest, TResponse>? staged = null;
+        return call =>
+            (staged ??= chosen.Reverse().Aggregate(handler, (next, stage) => stage.Wrap(method, next)))(call);
+    }
 }
