@@ -15,6 +15,8 @@ internal sealed record Entry
     public required string Key { get; init; }
 
     public required string Op { get; init; }
+    /// <summary>The workload that made the call, if it was added to the first workload of the run.</summary>
+    public string? Workload { get; init; }
 
     public JsonNode? In { get; init; }
 

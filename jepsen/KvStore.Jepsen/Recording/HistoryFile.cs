@@ -29,6 +29,7 @@ internal static class HistoryFile
             if (entry.Outcome == Outcome.Unknown) json.WriteString("ok", "info");
             else json.WriteBoolean("ok", entry.Outcome == Outcome.Completed);
             if (entry.Error is { } error) json.WriteString("error", error);
+            if (entry.Workload is { } workload) json.WriteString("workload", workload);
             json.WriteEndObject();
             json.Flush();
             stream.WriteByte((byte)'\n');
@@ -86,6 +87,7 @@ internal static class HistoryFile
             Call = Required(node, "call").GetValue<long>(),
             Return = node["return"]?.GetValue<long>() ?? Required(node, "call").GetValue<long>(),
             Outcome = OutcomeOf(Required(node, "ok")),
+            Workload = node["workload"]?.GetValue<string>(),
             Line = number,
         };
     }

@@ -11,8 +11,10 @@ namespace KvStore.Jepsen.Recording;
 /// without effect, or unknown. The SDK's retries reuse one write id, so a response after a retry is the result of a
 /// single write. The recorded interval of a call spans all of its attempts.
 /// </summary>
-internal sealed class RecordingClient(RecordingClientRole role, ClusterClient client, Recorder recorder, Random random)
+internal sealed class RecordingClient(RecordingClientRole role, ClusterClient client, Recorder recorder, Random random,
+    string? workload = null)
 {
+    private readonly Dictionary<string, RecordingClient> _byWorkload = [];
     private int _name = recorder.NewClient();
     private List<RecordingClient>? _concurrent;
 
@@ -26,7 +28,11 @@ internal sealed class RecordingClient(RecordingClientRole role, ClusterClient cl
     /// </summary>
     public IEnumerable<RecordingClient> Concurrent(int count) => _concurrent ??=
         [.. Enumerable.Range(0, count).Select(_ =>
-            new RecordingClient(role, client, recorder, new Random(random.Next())))];
+            new RecordingClient(role, client, recorder, new Random(random.Next()), workload))];
+
+    /// <summary>Returns the sequential client that runs an added workload on this client's connection.</summary>
+    public RecordingClient For(string added) => _byWorkload.GetValueOrDefault(added)
+        ?? (_byWorkload[added] = new RecordingClient(role, client, recorder, new Random(random.Next()), added));
 
     /// <summary>Executes and records a read. A failed read is recorded as having no effect.</summary>
     /// <returns>Whether the call completed.</returns>
@@ -50,7 +56,10 @@ internal sealed class RecordingClient(RecordingClientRole role, ClusterClient cl
     private async Task<bool> DoAsync(string key, string op, JsonNode? request, Func<KvClient, Task<JsonNode?>> call,
         Effect effect)
     {
-        var entry = new Entry { Client = _name, Key = key, Op = op, In = request, Call = recorder.Now };
+        var entry = new Entry
+        {
+            Client = _name, Key = key, Op = op, Workload = workload, In = request, Call = recorder.Now,
+        };
         try
         {
             var answer = await call(client.Current);

@@ -210,8 +210,8 @@ internal sealed class JepsenRun
     }
 
     private static string? NeverDone(IEnumerable<Entry> entries) =>
-        entries.GroupBy(e => e.Op, StringComparer.Ordinal).FirstOrDefault(
-            kind => kind.Count() >= TriedMin && kind.All(e => e.Outcome != Outcome.Completed))?.Key;
+        entries.GroupBy(e => (e.Workload, e.Op)).FirstOrDefault(
+            kind => kind.Count() >= TriedMin && kind.All(e => e.Outcome != Outcome.Completed))?.Key.Op;
 
     private bool NeedsMoreTime(TimeSpan extra) => (Idle() is not null && extra < ExtraTimeMax)
         || (_nemeses.Exists(n => n.IsUnfinished) && extra < SequenceTimeMax);

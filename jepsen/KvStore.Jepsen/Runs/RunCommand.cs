@@ -9,8 +9,8 @@ namespace KvStore.Jepsen.Runs;
 internal static class RunCommand
 {
     public const string Usage =
-        "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
-        + "[--set NAME=VALUE[,…]] "
+        "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 1|3|5] [--clients N] [--seed N] "
+        + "[--out DIR] [--set NAME=VALUE[,…]] "
         + "[--plant NAME] [--secure] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
         + "[--jitter 20ms] [--bandwidth MIB]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
@@ -47,7 +47,9 @@ internal static class RunCommand
                     $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{workload.Name}-{string.Join('-', nemeses.Select(n => n.Name).DefaultIfEmpty("none"))}"));
         if (Directory.Exists(directory) || File.Exists(directory))
             throw new UsageException($"--out {directory}: already exists");
-        var nodes = arguments.OneOf("nodes", nemeses.Any(n => n.MovesReplicas) ? 5 : 3, 3, 5);
+        var nodes = arguments.OneOf("nodes", nemeses.Any(n => n.MovesReplicas) ? 5 : 3, 1, 3, 5);
+        if (nodes == 1 && nemeses.FirstOrDefault(n => n is not (KillNemesis or MoveNemesis)) is { } needy)
+            throw new UsageException($"--nodes 1: the nemesis {needy.Name} needs at least three nodes");
         var regions = RegionLayout.From(arguments, nodes);
         if ((regions is not null || nemeses.Any(n => n.NeedsRegions))
             && nemeses.FirstOrDefault(n => n is UpgradeNemesis or PacketNemesis) is { } unfit)

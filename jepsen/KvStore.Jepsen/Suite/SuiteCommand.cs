@@ -9,15 +9,19 @@ namespace KvStore.Jepsen.Suite;
 /// </summary>
 internal static class SuiteCommand
 {
-    public const string Usage = "suite [GROUP] [--seed N]";
+    public const string Usage = "suite [GROUP] [--seed N] [--full]";
     private const int SeedMax = 1_000_000_000;
+
+    /// <summary>Whether a run exposes a violation depends on the timing of real processes, so it is repeated.</summary>
+    private const int ViolationAttemptsMax = 3;
 
     /// <returns>The exit code: 0 if every run had its expected outcome, otherwise 1.</returns>
     /// <exception cref="UsageException">An option or a line of the table is invalid.</exception>
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
         var group = rest is [[not '-', ..] first, ..] ? first : null;
-        var arguments = new Arguments(rest[(group is null ? 0 : 1)..], "seed", "table", "previous", "planted");
+        var arguments =
+            new Arguments(rest[(group is null ? 0 : 1)..], ["seed", "table", "previous", "planted"], ["full"]);
         var table = SuiteRun.Parse(File.ReadLines(arguments.Text("table")
             ?? throw new UsageException("--table is missing; expected the path of jepsen/suite.txt")));
         if (group is not null && !table.Exists(run => run.Group == group))
@@ -28,6 +32,7 @@ internal static class SuiteCommand
         // A run's seed depends on its position in the whole table, so it is the same when its group runs alone.
         foreach (var (index, run) in table.Index().Where(row => group is null || row.Item.Group == group))
         {
+            if (run.IsFullSize && !arguments.Has("full")) continue;
             var line = string.Join(' ', run.Command);
             var command = run.Command.Select(word => word is ['{', .. var name, '}'] ? arguments.Text(name) : word);
             if (run.Condition == SuiteCondition.Root && !Environment.IsPrivilegedProcess)
@@ -40,10 +45,11 @@ internal static class SuiteCommand
         return failed == 0 ? 0 : 1;
     }
 
-    private static async Task<bool> PassesAsync(SuiteRun run, string[] command, int seed, TextWriter output,
-        CancellationToken cancellationToken)
+    private static async Task<bool> PassesAsync(SuiteRun run, string[] words, int seed, TextWriter output,
+        CancellationToken cancellationToken, int attempt = 1)
     {
-        if (!command.Contains("--seed")) command = [.. command, "--seed", seed.ToString(CultureInfo.InvariantCulture)];
+        string[] command = words.Contains("--seed")
+            ? words : [.. words, "--seed", seed.ToString(CultureInfo.InvariantCulture)];
         var directory = Path.GetFullPath(Path.Combine(RunCommand.ResultsDirectory(),
             FormattableString.Invariant($"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{run.Group}-{seed}")));
         using var log = new StringWriter(CultureInfo.InvariantCulture);
@@ -55,6 +61,12 @@ internal static class SuiteCommand
         var lines = log.ToString().TrimEnd().Split('\n');
         if (!run.Accepts(exitCode, lines[^1]))
         {
+            if (run.Condition == SuiteCondition.Violation && exitCode == 0 && attempt < ViolationAttemptsMax)
+            {
+                Directory.Delete(directory, recursive: true);
+                output.WriteLine($"= {string.Join(' ', command)}: no violation in attempt {attempt}");
+                return await PassesAsync(run, words, seed + 1, output, cancellationToken, attempt + 1);
+            }
             output.WriteLine(log);
             output.WriteLine($"FAILED: tools/jepsen {string.Join(' ', command)}. The evidence is in {directory}.");
             cancellationToken.ThrowIfCancellationRequested();

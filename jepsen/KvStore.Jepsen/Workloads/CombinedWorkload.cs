@@ -4,21 +4,20 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Adds a second workload to the same cluster and clients, which alternate between the two. The second is prepared
-/// first and finished last, so that backups and restores of the first workload include its keys.
+/// Runs a second workload beside the first, on the same cluster and connections. The second is prepared first and
+/// finished last, so that backups and restores of the first workload include its keys.
 /// </summary>
-internal sealed class CombinedWorkload(IWorkload first, IWorkload second) : IWorkload
+internal sealed class CombinedWorkload(IWorkload first, IWorkload second, string secondName) : IWorkload
 {
     public string Keyspace => first.Keyspace;
 
     public bool NeedsHistory => first.NeedsHistory || second.NeedsHistory;
 
     /// <summary>Saves each workload's part of a history beside it, and checks the two files.</summary>
-    /// <param name="isOfSecond">Selects the operations of the second workload.</param>
     public static HistoryCheckResult Judge(string file, WorkloadKind first, WorkloadKind second,
-        Func<Entry, bool> isOfSecond, CancellationToken cancellationToken)
+        CancellationToken cancellationToken)
     {
-        var parts = HistoryFile.Read(file).ToLookup(isOfSecond);
+        var parts = HistoryFile.Read(file).ToLookup(entry => entry.Workload == second.Name);
         var (one, other) = (JudgePart(first, parts[false]), JudgePart(second, parts[true]));
         var worse = one.Verdict == Verdict.Linearizable || other.Verdict == Verdict.NotLinearizable ? other : one;
         return worse.Verdict == Verdict.Linearizable ? one with { Text = $"{one.Text}\n{other.Text}" } : worse;
@@ -40,14 +39,19 @@ internal sealed class CombinedWorkload(IWorkload first, IWorkload second) : IWor
         await first.PrepareAsync(site, cancellationToken);
     }
 
-    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
+    /// <summary>Lasts until the load stops, so that a waiting step of one workload does not delay the other.</summary>
+    public Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
-        await first.StepAsync(actor, stop);
-        await second.StepAsync(actor, stop);
+        return Task.WhenAll(RepeatAsync(second, actor.For(secondName)), RepeatAsync(first, actor));
+
+        async Task RepeatAsync(IWorkload workload, RecordingClient client)
+        {
+            while (!stop.IsCancellationRequested) await workload.StepAsync(client, stop);
+        }
     }
 
     public async Task<bool> FinishAsync(RecordingClient actor) =>
-        await first.FinishAsync(actor) && await second.FinishAsync(actor);
+        await first.FinishAsync(actor) && await second.FinishAsync(actor.For(secondName));
 
     public Task CleanUpAsync() => Task.WhenAll(first.CleanUpAsync(), second.CleanUpAsync());
 }

@@ -29,9 +29,6 @@ internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload>
 /// <summary>The registry of all workloads.</summary>
 internal static class WorkloadList
 {
-    /// <summary>The suffix that adds the workload "indexes" to another one.</summary>
-    private const string WithIndexes = "+indexes";
-
     public static IReadOnlyList<WorkloadKind> All { get; } =
     [
         new("register", "puts, gets and deletes on a few keys", () =>
@@ -64,7 +61,7 @@ internal static class WorkloadList
             () => new UpdatesWorkload(), UpdatesHistory.Judge),
         new("updates-restore", "updates with full and continuous backups, which are restored and audited",
             () => new RestoreWorkload(new UpdatesWorkload(), UpdatesWorkload.ReadStateAsync), UpdatesHistory.Judge),
-        new("indexes", $"writes, races and queries on secondary indexes; NAME{WithIndexes} adds it to another workload",
+        new("indexes", "writes, races and queries on secondary indexes",
             () => new IndexWorkload(), IndexHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",
             () => new StreamWorkload(), ExactlyOnceHistory.Judge),
@@ -121,18 +118,24 @@ internal static class WorkloadList
         },
     ];
 
+    /// <summary>Returns a workload, or the combination of several whose names are joined by '+'.</summary>
     /// <exception cref="UsageException">There is no such workload.</exception>
     public static WorkloadKind Find(string name) =>
-        name.EndsWith(WithIndexes, StringComparison.Ordinal) ? AddIndexes(Find(name[..^WithIndexes.Length]))
+        name.Contains('+', StringComparison.Ordinal) ? name.Split('+').Select(Find).Aggregate(Combine)
         : All.Concat(Demonstrations).FirstOrDefault(w => w.Name == name)
             ?? throw new UsageException(
                 $"--workload {name}: there is no such workload; expected one of "
                 + $"{string.Join(", ", All.Concat(Demonstrations).Select(w => w.Name))}");
 
-    private static WorkloadKind AddIndexes(WorkloadKind other) => other with
-    {
-        Name = other.Name + WithIndexes, Begin = () => new CombinedWorkload(other.Begin(), new IndexWorkload()),
-        Judge = (file, cancellationToken) =>
-            CombinedWorkload.Judge(file, other, Find("indexes"), IndexWorkload.Has, cancellationToken),
-    };
+    private static WorkloadKind Combine(WorkloadKind first, WorkloadKind second) =>
+        first.Name.Split('+').Contains(second.Name)
+            ? throw new UsageException($"--workload: {second.Name} is named twice")
+            : first with
+            {
+                Name = $"{first.Name}+{second.Name}",
+                Begin = () => new CombinedWorkload(first.Begin(), second.Begin(), second.Name),
+                Judge = (file, cancellationToken) => CombinedWorkload.Judge(file, first, second, cancellationToken),
+                CallsWaitForOthers = first.CallsWaitForOthers || second.CallsWaitForOthers,
+                SupportsTls = first.SupportsTls && second.SupportsTls,
+            };
 }

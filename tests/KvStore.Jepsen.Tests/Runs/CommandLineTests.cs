@@ -24,7 +24,9 @@ public sealed class CommandLineTests : IDisposable
         "--time 0s: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
     [InlineData("--workload cas --nemesis kill --time soon",
         "--time soon: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
-    [InlineData("--nemesis kill --nodes 4", "--nodes 4: expected 3 or 5")]
+    [InlineData("--nemesis kill --nodes 4", "--nodes 4: expected 1 or 3 or 5")]
+    [InlineData("--nemesis partition --nodes 1", "--nodes 1: the nemesis partition needs at least three nodes")]
+    [InlineData("--nemesis kill --workload cas+set+cas", "--workload: cas is named twice")]
     [InlineData("--workload cas --nemesis kill --out /", "--out /: already exists")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "

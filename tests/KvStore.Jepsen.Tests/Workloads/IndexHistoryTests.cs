@@ -41,7 +41,8 @@ public sealed class IndexHistoryTests : IDisposable
         [
             """{"client":3,"key":"k","op":"put","in":"1","out":null,"call":1,"return":2,"ok":true}""",
             $$"""{"client":3,"key":"k","op":"get","in":null,"out":"{{read}}","call":3,"return":4,"ok":true}""",
-            Audit("", "", ""), .. Enumerable.Range(10, claims).Select(Claim),
+            .. Enumerable.Range(10, claims).Select(Claim).Append(Audit("", "", ""))
+                .Select(line => line.Insert(1, "\"workload\":\"indexes\",")),
         ]);
         Assert.Contains(expected, result.Text, StringComparison.Ordinal);
     }

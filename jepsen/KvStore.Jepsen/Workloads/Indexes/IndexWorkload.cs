@@ -28,10 +28,6 @@ internal sealed class IndexWorkload : IWorkload
     /// <summary>Whether the unique indexes and the pair exist. In an upgrade, that happens during the run.</summary>
     private volatile bool _isSetUp;
 
-    /// <summary>Whether the operation belongs to this workload.</summary>
-    public static bool Has(Entry entry) =>
-        entry.Key.EndsWith(People, StringComparison.Ordinal) || entry.Key.EndsWith(Claims, StringComparison.Ordinal);
-
     public string PickCut(Random random) => random.Next(4) == 0 ? Claims + "m" : RecordKey(random);
 
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
