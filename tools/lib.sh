@@ -76,17 +76,19 @@ build() {
 
 # publish PROJECT...: compiles native programs into artifacts/. If the machine has no linker, or the package source has no
 # native compiler, it reports that and publishes them for the .NET runtime. KV_CPU selects an instruction set other than
-# the portable baseline, such as "native".
+# the portable baseline, such as "native". KV_NATIVE_SYMBOLS=no saves the time for the debugger's symbols.
 publish() {
   need_sdk
-  local log project output linker variant
+  local log project output linker variant native
   linker=$(command -v clang || command -v gcc || echo "")
   [ -n "$linker" ] || echo "Neither clang nor gcc is installed: $* will run on the .NET runtime." >&2
   [ "${KV_NATIVE:-yes}" = yes ] || linker=""
+  native="--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker${KV_CPU:+ -p:IlcInstructionSet=$KV_CPU}"
+  [ "${KV_NATIVE_SYMBOLS:-yes}" = yes ] || native+=" -p:NativeDebugSymbols=false"
   log=$(mktemp)
   for project in "$@"; do
     output=$root/artifacts/$(basename "$project")
-    for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker${KV_CPU:+ -p:IlcInstructionSet=$KV_CPU}"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
+    for variant in ${linker:+"$native"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
       rm -rf "$output" "$output.kind"
       # With shared intermediate folders, this and the ordinary build would recompile everything after each other.
       # shellcheck disable=SC2086

@@ -5,6 +5,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      size:
+        description: With "full", the tests use all their seeds, sizes and variants.
+        type: string
 
 permissions:
   contents: read
@@ -15,7 +19,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.size && 240 || 90 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -28,7 +32,9 @@ jobs:
         with:
           init-shell: none
       # The fault tests need root for network namespaces and loop devices.
-      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT env "PATH=$PATH" .ci/run
+      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT,KV_TEST_SIZE env "PATH=$PATH" .ci/run
+        env:
+          KV_TEST_SIZE: ${{ inputs.size }}
       - if: failure()
         run: sudo chmod -R a+rX .
       - if: failure()

@@ -13,6 +13,8 @@ env:
 jobs:
   test:
     uses: ./.github/workflows/ci.yml
+    with:
+      size: full
 
   build:
     needs: test
