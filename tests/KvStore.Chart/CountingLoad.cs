@@ -29,7 +29,7 @@ internal sealed class CountingLoad
 
     private async Task<(long, TimeSpan)> CountAsync(KvClient client, string key)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
         var (calls, slowest) = (0L, TimeSpan.Zero);
         while (!_isStopping && await timer.WaitForNextTickAsync())
         {

@@ -7,7 +7,8 @@ namespace KvStore.Transfers;
 /// Runs the README's transfer from 64 concurrent callers over accounts in all ranges, and audits the total with
 /// snapshots. At the end, it checks that every transfer was applied exactly once.
 /// </summary>
-public sealed class Bank(KvClient client)
+/// <param name="pause">The average time between two transfers of one caller.</param>
+public sealed class Bank(KvClient client, TimeSpan pause)
 {
     private const int Callers = 64;
     private const int Accounts = 400;
@@ -38,7 +39,7 @@ public sealed class Bank(KvClient client)
 
         var callers = Task.WhenAll(Enumerable.Range(0, Callers).Select(n => TransferUntilAsync(new Random(n), stop)));
         var audits = 0;
-        using var pace = new PeriodicTimer(AuditPause);
+        using var pace = new PeriodicTimer(AuditPause + pause);
         for (; !callers.IsCompleted; audits++)
         {
             var total = (await ReadBalancesAsync()).Sum();
@@ -57,6 +58,7 @@ public sealed class Bank(KvClient client)
         var transfers = 0;
         while (!stop.IsCompleted)
         {
+            await Task.WhenAny(stop, Task.Delay(2 * random.NextDouble() * pause));
             var (from, to) = (random.Next(Accounts), random.Next(Accounts));
             try
             {

@@ -4,4 +4,6 @@ using KvStore.Transfers;
 
 var options = new KvClientOptions { Timeout = TimeSpan.FromMinutes(1), ConnectTimeout = TimeSpan.FromMinutes(1) };
 await using var client = await KvClient.ConnectAsync(args[0], options);
-await new Bank(client).RunAsync(stop: Task.Run(Console.ReadLine), Console.Out);
+// Without a pause, the callers use all CPU time that they can get.
+var pause = TimeSpan.FromMilliseconds(Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full" ? 0 : 400);
+await new Bank(client, pause).RunAsync(stop: Task.Run(Console.ReadLine), Console.Out);

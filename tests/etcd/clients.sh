@@ -32,6 +32,6 @@ try python3-etcd3gw $python "$clients/python_etcd3gw.py" "${addresses[1]}"
 try "etcd3 for Node.js" node "$clients/node-etcd3.js" "${addresses[@]}"
 # The program is built outside the repository, whose build settings do not apply to it.
 cp "$clients/DotnetEtcd.cs" .
-dotnet build DotnetEtcd.cs --artifacts-path dotnet -o dotnet/out -v q --disable-build-servers -p:NuGetAudit=false \
+dotnet build DotnetEtcd.cs --artifacts-path dotnet -o dotnet/out -v q -p:NuGetAudit=false \
   >build.out 2>&1 || { cat build.out; fail "the program for dotnet-etcd did not build"; }
 try dotnet-etcd dotnet dotnet/out/DotnetEtcd.dll "$endpoints"

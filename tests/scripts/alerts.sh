@@ -34,7 +34,7 @@ trap finish EXIT
 
 # The disk is small enough to fill, and the limit on open files is low enough for a port to run out of connections.
 mkdir "$disk"
-mount -t tmpfs -o size=1g kvstore "$disk"
+mount -t tmpfs -o size=400m kvstore "$disk"
 ulimit -n 512
 export KVSTORE_WalSegmentMebibytes=8 KVSTORE_DiskReserveMebibytes=32
 cluster up
@@ -49,7 +49,7 @@ until_so() {
   local begin=$SECONDS
   until "$@"; do
     [ $((SECONDS - begin)) -lt 90 ] || { echo "not within 90 s: $*. Firing are: $(firing | tr '\n' ' ')"; exit 1; }
-    read -rt 0.2 <> <(:) || true
+    read -rt 0.5 <> <(:) || true
   done
 }
 # fault WHAT ALERT…: waits until the alerts fire. The next call of `over` waits until they resolve.
@@ -77,7 +77,7 @@ start_prometheus() {
 }
 start_prometheus prometheus
 # A background load writes continuously.
-until [ -e "$home/stop" ]; do "$kvctl" bench put "${every_range[@]}" --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done & load=$!
+until [ -e "$home/stop" ]; do "$kvctl" bench put "${every_range[@]}" --operations 100 --rate 50 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || sleep 0.2; done & load=$!
 
 cluster kill 3
 fault "a node is killed" KvStoreNodeDown KvStoreReplicaBehind
@@ -86,10 +86,13 @@ fault "another one, too" KvStoreMajorityDown KvStoreNoLeader KvStoreNotReady
 cluster up
 over "both are started"
 
-(while [ ! -e "$home/enough" ]; do for node in 1 2 3; do cluster restart $node; done; done) & restarts=$!
-fault "nodes end again and again" KvStoreRestarts KvStoreLeadersChange
+(while [ ! -e "$home/enough" ]; do
+  cluster restart 3
+  for node in 1 2 1 2; do "$kvctl" transfer 1 $node >>"$home/kvctl.log" 2>&1 || true; sleep 0.3; done
+done) & restarts=$!
+fault "a node restarts and a leader changes again and again" KvStoreRestarts KvStoreLeadersChange
 touch "$home/enough"; wait $restarts
-over "they stay"
+over "both have stopped"
 
 tracers=()
 for node in 1 2 3; do strace -f -qq -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=300000 -p "$(process_of $node)" 2>>"$home/strace.log" & tracers+=($!); done

@@ -5,6 +5,7 @@
 # usage: tests/scripts/clients.sh [--release VERSION] [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/building.sh"
 export PATH=$root/artifacts/clients/bin:$PATH PYTHONDONTWRITEBYTECODE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 RUFF_NO_CACHE=true
 export npm_config_update_notifier=false REDOCLY_TELEMETRY=off
 modules="anyio, flit_core, httptools, httpx, mypy, opentelemetry.sdk, pip, pydantic, pytest, ruff, sphinx"
@@ -22,18 +23,27 @@ if [ "${1:-}" = --release ]; then
   [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks/tests/KvStore.SdkPeer/IndexCommands.cs"
 fi
 peer=$sdks/tests/KvStore.SdkPeer/bin/$configuration/net10.0/KvStore.SdkPeer.dll
-if stale "$peer" "$sdks"/{src/KvStore.Client,tests/KvStore.SdkPeer}; then (root=$sdks; build tests/KvStore.SdkPeer); touch "$peer"; fi
+if { [ "$sdks" != "$root" ] || ! is_test_run; } && stale "$peer" "$sdks"/{src/KvStore.Client,tests/KvStore.SdkPeer}; then
+  (root=$sdks; build tests/KvStore.SdkPeer)
+  touch "$peer"
+fi
 claim_cluster
 unset KVCTL_ENDPOINTS
 plain_port=$((base_port + 5))
 mkdir "$directory"/{app,plain}
 cd "$directory/app"
-trap 'for cluster in app plain; do env -C "$directory/$cluster" "$kvctl" local down --wipe >down 2>&1 || cat down; done; rm -rf "$directory"' EXIT
+stop_clusters() { for cluster in app plain; do env -C "$directory/$cluster" "$kvctl" local down --wipe >down 2>&1 || cat down; done; }
+trap 'stop_clusters; rm -rf "$directory"' EXIT
 node_tools=$sdks/clients/typescript/node_modules
 
 # The file names show that both packages have the version of the release.
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' "$sdks/Directory.Build.props")
-"$sdks/clients/pack" .
+if [ "$sdks" = "$root" ] && is_test_run; then
+  pack_once "$directory"
+  cp "$feed"/kvstore?client-*.{tgz,whl} .
+else
+  "$sdks/clients/pack" .
+fi
 echo '{ "type": "module" }' >package.json
 npm install --offline --no-audit --no-fund --silent "./kvstore-client-$version.tgz"
 pip=(python3 -m pip install --quiet --root-user-action ignore --no-index --no-deps)
@@ -45,6 +55,7 @@ export PYTHONPATH=$PWD/site
 run_kvctl() { "$kvctl" --timeout 120s "$@" >>kvctl.log 2>&1 || { cat kvctl.log; exit 1; }; }
 # On a busy machine, the nodes can need longer than `local up` waits. Repeating the command continues the wait.
 start_cluster() { "$kvctl" local up "$@" >>kvctl.log 2>&1 || run_kvctl local up "$@"; }
+export KVSTORE_WalSegmentMebibytes=8
 start_cluster --secure --base-port "$base_port"
 start_cluster --directory ../plain/.kvstore --base-port $plain_port
 head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
@@ -103,5 +114,6 @@ check_each_sdk >checks.log 2>&1 &
 checks=$!
 status=0
 run_suite "$@" || status=1
+stop_clusters
 wait $checks || { cat checks.log; status=1; }
 exit $status

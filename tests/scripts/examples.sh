@@ -17,6 +17,7 @@ chmod +x "$directory/bin/kvctl"
 export PATH=$directory/bin:$PATH
 cd "$directory"
 trap 'kvctl local down --wipe >"$directory/down" 2>&1 || cat "$directory/down"; rm -rf "$directory"' EXIT
+export KVSTORE_WalSegmentMebibytes=8
 count=0
 
 pass() { count=$((count + 1)); }
@@ -52,7 +53,7 @@ written() {
 
 # Users require TLS, so their examples run on a separate cluster, which its profile selects.
 secured() {
-  [ -f .kvstore/profile.json ] || run "kvctl local down --wipe && kvctl local up --secure"
+  [ -f .kvstore/profile.json ] || run "kvctl local down --wipe && kvctl local up --secure --nodes 1"
   run "unset KVCTL_ENDPOINTS; $1"
 }
 
@@ -90,13 +91,13 @@ while read -r example; do
     "kvctl keyspace quota "* | "kvctl keyspace drop "*) run "kvctl keyspace create orders --if-not-exists"; run "$example"; [[ $example != *drop* ]] || anew ;;
     "kvctl keyspace place "*)
       run "kvctl local down --wipe && kvctl local up --regions eu,us,ap && kvctl keyspace create orders"
-      run "$example"; anew ;;
-    "kvctl range merge "*) anew; run "kvctl range split order/ && kvctl range move 7 1 && kvctl range move 8 1"; run "$example" ;;
-    "kvctl replica "* | "kvctl transfer "*) anew; run "$example" ;;
+      run "$example" ;;
+    # The example of a split has made these two ranges on a new cluster.
+    "kvctl range merge "*) run "kvctl range move 7 1 && kvctl range move 8 1"; run "$example" ;;
     "kvctl local "*) run "kvctl local up"; run "$example"; [ "$example" != "kvctl local pause 1" ] || run "kvctl local resume 1" ;;
     *) run "$example" ;;
   esac
   pass
-done < <(grep -A 1 '^Example:' "$root/tests/KvStore.Cli.Tests/Help.txt" | grep -v -e '^Example:' -e '^--')
+done < <(grep -A 1 '^Example:' "$root/tests/KvStore.Cli.Tests/Help.txt" | grep -v -e '^Example:' -e '^--' | awk '!seen[$0]++')
 [ $count -ge 35 ] || { echo "only $count examples were found"; exit 1; }
 echo "= $count examples"

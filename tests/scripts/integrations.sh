@@ -3,15 +3,10 @@
 # the tests of tests/integrations there.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/building.sh"
 need_sdk
-installed=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
 directory=$(mktemp -d)
-feed=$directory/feed version=0.0.1-integrations.$$
-cleanup() {
-  rm -rf "$directory"
-  rm -rf "$installed"/kvstore.*/"$version"
-}
-trap cleanup EXIT
+trap 'rm -rf "$directory"' EXIT
 
 # quietly COMMAND...: prints the command's output only if it fails.
 quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
@@ -26,14 +21,14 @@ offline() {
   fi
 }
 
-quietly locking_checkout dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
+pack_once "$directory"
 
 # The copy has the repository's package versions, analyzers and style rules, but none of the product's sources.
 tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.{props,targets} Directory.Packages.props \
   tests/Directory.Build.props tests/Shared tests/integrations docs/integrations \
   jepsen/KvStore.Jepsen/Processes/PortBlock.cs | tar x -C "$directory"
 cd "$directory"
-quietly dotnet build tests/integrations -c $configuration -p:KvStorePackageVersion="$version" \
+quietly dotnet build tests/integrations -c $configuration -p:KvStorePackageVersion="$test_version" -p:NuGetAudit=false -m:1 \
   -p:RestoreAdditionalProjectSources="$feed" -p:RunAnalyzers=true -warnaserror -o out -v q -nologo
 quietly offline dotnet test out/KvStore.Integrations.Tests.dll --nologo --logger "console;verbosity=minimal"
 # This also fails if no test was found.

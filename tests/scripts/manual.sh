@@ -7,18 +7,19 @@
 # For long runs, and for commands in the text of a page, the script only checks that their options exist.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/building.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "$root/tools/dev/manual-words" | tail -n 1 | sed 's/^/= /'
   "${unshare[@]}" --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
-  build_jepsen
-  "$root/tools/simulate" --help >/dev/null
-  "$root/tools/simulate" metamorphic --help >/dev/null
-  build tools/kvinspect
+  build_product
+  build_solution
+  # Otherwise the tools could try to build themselves inside the network namespace, where no restore works.
+  touch -c "$jepsen_dll" "$simulation_dll" "$metamorphic_dll"
   snippets=$(mktemp -d)
   trap 'rm -rf "$snippets"' EXIT
   [ $# -gt 0 ] || "$root/tests/scripts/manual/build-snippets.sh" "$snippets"
   # A developer may have a cluster running on the manual's ports, so the script uses its own network namespace.
-  KVSTORE_ALONE=$snippets/out/snippets "${unshare[@]}" --net bash "$0" "$@"
+  KVSTORE_ALONE=$snippets/bin/$configuration/net10.0/snippets "${unshare[@]}" --net bash "$0" "$@"
   exit
 fi
 snippets=$KVSTORE_ALONE
@@ -68,7 +69,8 @@ options_exist() {
   case $1 in
     *[A-Z]*) return ;; # The command has a placeholder, such as FILE.
     "tools/soak simulation"*) return ;; # simulation.sh is its short form
-    tools/simulate\ metamorphic*) for i in "${!words[@]}"; do [ "${words[i]}" != --runs ] || words[i + 1]=1; done ;;
+    "tools/simulate metamorphic contention") [ "${KV_TEST_SIZE:-}" = full ] || words+=(--runs 1) ;;
+    tools/simulate\ metamorphic*) words+=(--help) ;; # The names of the other options are checked first.
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
     tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
       case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac
@@ -91,6 +93,7 @@ until_interrupted() {
   until [ -s "$home/out" ]; do
     kill -0 $pid 2>/dev/null || fail "ended by itself: $1"
     "$kvctl" put user/1 ada >/dev/null
+    sleep 0.1
   done
   kill -TERM $pid
   wait $pid || code=$?
@@ -138,10 +141,11 @@ run_blocks() {
 run_first_program() {
   local pid
   : >"$home/out"
-  "$snippets" first-program >"$home/out" 2>"$home/err" & pid=$!
+  setsid "$snippets" first-program >"$home/out" 2>"$home/err" & pid=$!
   until grep -qx 'user/1 = ada' "$home/out"; do
     kill -0 $pid 2>/dev/null || fail "the program has exited"
     "$kvctl" get user/1 >/dev/null || fail "the previous page has not left the key user/1"
+    sleep 0.2
   done
   kill $pid
   wait $pid || true
@@ -160,6 +164,8 @@ for page in $first_pages; do
   [ "$page" != docs/start/client.md ] || run_first_program
 done
 tools/down --wipe >"$home/out" 2>"$home/err"
+# The other pages start dozens of nodes, each of which fills two segments of its log with zeros.
+export KVSTORE_WalSegmentMebibytes=8
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   ! grep -qxF "$page" <<<"$first_pages" || continue
   case $page in docs/operating/containers.md) continue ;; esac # container.sh
@@ -167,9 +173,13 @@ for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort &
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac
   case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh, which has a store for it
   if grep -q '^```sh$' "$root/$page"; then
-    # A page that begins with tools/up expects a new cluster.
-    case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;; esac
-    tools/up >"$home/out" 2>"$home/err" || fail "tools/up"
+    case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in
+      # A page that begins with tools/up expects a new cluster.
+      tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;;
+      # These pages need no running cluster.
+      "tools/down --wipe"*|tools/bench*|tools/jepsen*|tools/simulate*|tools/pack*|"kvctl local up "*) ;;
+      *) tools/up >"$home/out" 2>"$home/err" || fail "tools/up" ;;
+    esac
     run_blocks
   fi
   while IFS= read -r command <&4; do elsewhere "$command" || options_exist "$command"; done 4< <(grep -oE '`tools/(jepsen run|soak|simulate)[^`]*`' "$root/$page" | tr -d '`')

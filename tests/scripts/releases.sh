@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
 # Opens the data of each earlier release, and runs the programs that were written for it (tests/releases).
+# With KV_TEST_SIZE=full, it also builds the SDK and kvctl of 0.2.0, and runs them while ranges move.
 # usage: tests/scripts/releases.sh [VERSION...]    default: all releases
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/building.sh"
 command -v xz >/dev/null || { echo "skipped the data of earlier releases: xz is not installed"; exit 0; }
 build_product
 claim_cluster
 own_endpoints=$KVCTL_ENDPOINTS pids=()
 export KVCTL=$kvctl KVCOMPAT_PORT=$((base_port + 5))
+releases=${*:-$(cd "$root/tests/releases" && basename -a ./*/)}
 stop() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
@@ -15,6 +18,16 @@ stop() {
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
 }
 trap 'stop; rm -rf "$directory"' EXIT
+
+# The programs are built outside the checkout, so that the project's analyzer rules do not apply.
+build_solution
+for release in $releases; do
+  mkdir "$directory/$release"
+  cp -r "$root/tests/releases/$release/programs" "$directory/$release"
+done
+(cd "$directory" && build_together '*/programs/compat.csproj' -p:KvRoot="$root" -p:KvServer=true >log 2>&1) ||
+  { echo "The programs of an earlier release do not compile:"; cat "$directory/log"; exit 1; }
+
 # The stored data names its ports, so only one run can open it at a time.
 exec {data_claim}>"${TMPDIR:-/tmp}/kvstore-ports-18600"
 flock "$data_claim"
@@ -37,13 +50,7 @@ open_data() {
 
 start_new_cluster() {
   export KVCTL_ENDPOINTS=$own_endpoints
-  quietly "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
-}
-
-# build_copy FOLDER OPTION...: builds a program outside the checkout, so that the project's analyzer rules do not apply.
-build_copy() {
-  cp -r "$folder/$1" "$work/$1"
-  quietly locking_checkout dotnet build "$work/$1" -c $configuration -v q -nologo -p:RunAnalyzers=false "${@:2}"
+  KVSTORE_WalSegmentMebibytes=8 quietly "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
 }
 
 same() { [ "$2" = "$3" ] || { echo "$release: $1: expected '$3', got '$2'"; tail -n 5 "$work"/*.log; exit 1; }; }
@@ -74,17 +81,27 @@ open_first_release() {
 run_released_binaries() {
   has_commit "$release" || { echo "skipped the binaries of release $release: this clone lacks that commit"; return; }
   check_out_release "$release"
-  build_copy moving -p:KvRelease="$release_root" -p:NuGetAudit=false -p:TreatWarningsAsErrors=false
+  cp -r "$folder/moving" "$work"
+  quietly dotnet build "$work/moving" -c $configuration -v q -nologo -p:RunAnalyzers=false -p:KvRelease="$release_root" \
+    -p:NuGetAudit=false -p:TreatWarningsAsErrors=false
   # The program chooses every hand-off.
   KVSTORE_BalanceNewCluster=false start_new_cluster
   run "SDK and kvctl under hand-offs" env -C "$work" dotnet "moving/bin/$configuration/net10.0/moving.dll"
   stop
 }
 
-for release in ${*:-$(cd "$root/tests/releases" && basename -a ./*/)}; do
+# The programs above are compiled against the current SDK, so this shows that a released binary can still call the server.
+run_previous_kvctl() {
+  has_commit "$release" || { echo "skipped the kvctl of release $release: this clone lacks that commit"; return; }
+  build_release "$release" {data_claim}>&-
+  quietly "$release_kvctl" lock released --timeout 60s -- \
+    sh -c '"$0" txn --across-ranges --then "put a/released 1" --then "put z/released 2" --timeout 60s' "$release_kvctl"
+  same "a scan of the released kvctl" "$("$release_kvctl" scan z/released --timeout 60s)" $'z/released\t2'
+  echo "= $release: the released kvctl"
+}
+
+for release in $releases; do
   folder=$root/tests/releases/$release work=$directory/$release
-  mkdir "$work"
-  build_copy programs -p:KvRoot="$root" -p:KvServer=true
   export KVCOMPAT_PROGRAM=$work/programs/bin/$configuration/net10.0/compat.dll
   if [ -f "$folder/open" ]; then open_data; else open_first_release; fi
   run kvctl bash "$folder/programs/kvctl.sh"
@@ -92,6 +109,7 @@ for release in ${*:-$(cd "$root/tests/releases" && basename -a ./*/)}; do
   [ ! -f "$folder/programs/sdks.sh" ] || run "Python and TypeScript" bash "$folder/programs/sdks.sh" "$root"
   [ ${#pids[@]} -gt 0 ] || start_new_cluster
   run SDK dotnet "$KVCOMPAT_PROGRAM"
+  [ "$release" != "$previous_release" ] || run_previous_kvctl
   stop
-  [ ! -d "$folder/moving" ] || run_released_binaries
+  [ ! -d "$folder/moving" ] || [ "${KV_TEST_SIZE:-}" != full ] || run_released_binaries
 done

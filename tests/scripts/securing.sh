@@ -24,7 +24,7 @@ writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvc
 
 # begin_load LENGTH TRANSPORT
 begin_load() {
-  "$kvctl" bench "${every_range[@]}" --operations 100000000 --callers 2 --keys 4 --key-bytes "$1" \
+  "$kvctl" bench "${every_range[@]}" --operations 100000000 --rate 100 --callers 2 --keys 4 --key-bytes "$1" \
     --transport "$2" --timeout 1m >"load-$1.out" 2>&1 &
   loads[$1]=$!
   writes "$1"

@@ -25,6 +25,7 @@ await_transfer() {
     "$kvctl" scan --snapshot --timeout 60s >later 2>>err || fail "the scan failed"
     check "a later snapshot" later
     cmp -s "$1" later || return 0
+    sleep 0.2
   done
 }
 

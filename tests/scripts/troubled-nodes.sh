@@ -38,7 +38,7 @@ cp -a copy/. $third
 run bench put "${every_range[@]}" --value-bytes 4096 --keys 40000 --operations 40000
 log=$(du -cm --apparent-size .kvstore/node-1/wal/*.wal | tail -n 1 | cut -f 1)
 [ "$log" -le 64 ] || fail "the log takes $log MiB after 160 were written"
-"$kvctl" bench put "${every_range[@]}" --callers 4 --key-bytes 20 --operations 100000000 >load 2>&1 & load=$!
+"$kvctl" bench put "${every_range[@]}" --callers 4 --rate 500 --key-bytes 20 --operations 100000000 >load 2>&1 & load=$!
 run local restart 3
 kill $load || fail "the load ended: $(cat load)"
 wait $load || true

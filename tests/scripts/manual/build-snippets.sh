@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Compiles all C# snippets of the manual, unchanged, into one program, which runs those that terminate against 127.0.0.1:7101.
-# usage: build-snippets.sh DIRECTORY
+# usage: build-snippets.sh DIRECTORY    The solution must have been built.
 # A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
 . "$(dirname "$0")/../../../tools/lib.sh"
+. "$root/tests/scripts/support/building.sh"
 mkdir -p "$1"
 cd "$1"
 cat >snippets.csproj <<END
@@ -73,4 +74,5 @@ done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
 # The first program and the snippets that sign in run separately, on the cluster that their page has prepared.
 { echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
-locking_checkout dotnet build "$1" -c Release -v q -nologo -clp:NoSummary -o "$1/out" >"$1/log" 2>&1 || { grep -E 'error' "$1/log" | sort -u; exit 1; }
+cd "$1"
+build_together snippets.csproj >log 2>&1 || { grep -E 'error' log | sort -u; exit 1; }

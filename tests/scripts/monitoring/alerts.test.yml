@@ -1,7 +1,7 @@
 # Makes each alert fire and resolve with the metrics that nodes would report, and checks that no other alert fires.
 # promtool test rules tests/scripts/monitoring/alerts.test.yml
 rule_files: [../../../config/prometheus/alerts.yml]
-evaluation_interval: 15s
+evaluation_interval: 1m
 tests:
   - name: one node of three is down
     interval: 15s
@@ -16,8 +16,8 @@ tests:
   - name: two nodes of three are down
     interval: 15s
     input_series:
-      - { series: 'up{job="kvstore",instance="1"}', values: '1x8 0x16 1x20' }
-      - { series: 'up{job="kvstore",instance="2"}', values: '1x8 0x16 1x20' }
+      - { series: 'up{job="kvstore",instance="1"}', values: '1x6 0x16 1x20' }
+      - { series: 'up{job="kvstore",instance="2"}', values: '1x6 0x16 1x20' }
       - { series: 'up{job="kvstore",instance="3"}', values: '1x50' }
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreMajorityDown"}', value: 1 }] }
@@ -184,14 +184,14 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreClockWrong"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [] }
   - name: a certificate ends within two weeks and is replaced, another node has none
-    interval: 1h
+    interval: 1m
     input_series:
-      - { series: 'kvstore_certificate_end_seconds{instance="1"}', values: '1296000x30 9000000x20' }
-      - { series: 'kvstore_certificate_end_seconds{instance="2"}', values: '0x50' }
+      - { series: 'kvstore_certificate_end_seconds{instance="1"}', values: '1209900x10 9000000x10' }
+      - { series: 'kvstore_certificate_end_seconds{instance="2"}', values: '0x20' }
     promql_expr_test:
-      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20h, exp_samples: [] }
-      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 28h, exp_samples: [{ labels: '{alertname="KvStoreCertificateEnds"}', value: 1 }] }
-      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 35h, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 7m, exp_samples: [{ labels: '{alertname="KvStoreCertificateEnds"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [] }
   - name: a node is started again and again
     interval: 15s
     input_series:

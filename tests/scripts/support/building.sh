@@ -1,0 +1,47 @@
+# Sourced after tools/lib.sh by the scripts that build programs against the product. Each start of MSBuild costs seconds,
+# so these functions reuse what the solution's build has made, and build many projects in one process.
+
+# tools/test has built the solution before it runs a script, and gives all scripts of a run one directory.
+is_test_run() { [ -n "${KV_RUN_DIRECTORY:-}" ]; }
+
+build_solution() { is_test_run || build KvStore.sln; }
+
+# pack_once DIRECTORY: runs tools/pack, and sets feed to its output and test_version to the version of the NuGet
+# packages. The scripts of a test run share one feed. Otherwise the feed is in DIRECTORY.
+pack_once() {
+  feed=${KV_RUN_DIRECTORY:-$1}/feed
+  test_version=0.0.2-test.c$(cksum <<<"$root" | cut -d' ' -f1)
+  build_solution
+  # The compiler server must not inherit the lock.
+  (
+    flock 9
+    [ ! -f "$feed/SHA256SUMS" ] || exit 0
+    forget_packages "$test_version"
+    KV_NATIVE=${KV_NATIVE:-no} "$root/tools/pack" "$feed" --no-restore -m:1 -p:PackageVersion="$test_version" \
+      -p:ContinuousIntegrationBuild=false >"$feed.log" 2>&1 9>&- ||
+      { echo "tools/pack failed:"; cat "$feed.log"; exit 1; }
+  ) 9>"$feed.lock"
+}
+
+installed_packages() { dotnet nuget locals global-packages --list | sed 's/^[^:]*: //'; }
+
+# forget_packages VERSION...: NuGet never installs a version twice, so the packages of an earlier run must go.
+forget_packages() {
+  local installed version
+  installed=$(installed_packages)
+  for version in "$@"; do rm -rf "${installed:?}"/{kvstore.*,kvctl}/"$version"; done
+}
+
+# build_together PATTERN OPTION...: builds the projects that match an MSBuild pattern below the working directory, but
+# not the projects of the checkout that they reference.
+build_together() {
+  cat >together.proj <<END
+<Project DefaultTargets="Build">
+  <ItemGroup><Program Include="$1" /></ItemGroup>
+  <Target Name="Restore"><MSBuild Projects="@(Program)" Targets="Restore" /></Target>
+  <Target Name="Build"><MSBuild Projects="@(Program)" /></Target>
+</Project>
+END
+  locking_checkout dotnet build together.proj -c "$configuration" -m:1 -v q -nologo -p:BuildProjectReferences=false \
+    -p:RunAnalyzers=false -p:NuGetAudit=false "${@:2}"
+}
