@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.Cliffs;
+using KvStore.Bench.Suite.Comparisons;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.HttpApi;
 using KvStore.Bench.Suite.Indexes;
@@ -22,7 +23,18 @@ internal static class BenchSuite
         using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
         using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
         using var workspace = new Workspace(checkout, options, interrupted.Token);
-        var floors = new Floors();
+        RunAsync(workspace, output).GetAwaiter().GetResult();
+
+        void Interrupt(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            interrupted.Cancel();
+        }
+    }
+
+    private static async Task RunAsync(Workspace workspace, TextWriter output)
+    {
+        var (options, targets, floors) = (workspace.Options, workspace.Options.Targets!, new Floors());
         switch (options.Kind)
         {
             case SuiteKind.Etcd:
@@ -30,60 +42,41 @@ internal static class BenchSuite
                 new TransactionBench(workspace).Run(output);
                 using (var production = workspace.With(options.ForProductionSetup()))
                 {
-                    new ProductionBench(production, floors).RunAsync(output).GetAwaiter().GetResult();
-                    new YcsbComparison(production, YcsbOptions.AllWorkloads).RunAsync(output).GetAwaiter().GetResult();
+                    await new ProductionBench(production, floors).RunAsync(output);
+                    await new YcsbComparison(production, YcsbOptions.AllWorkloads).RunAsync(output);
                 }
                 floors.Check(output);
                 break;
+            case SuiteKind.Floors:
+                new EtcdComparison(workspace, floors).Run(output);
+                floors.Check(output);
+                break;
             case SuiteKind.Production:
-                new ProductionBench(workspace, floors).RunAsync(output).GetAwaiter().GetResult();
+                await new ProductionBench(workspace, floors).RunAsync(output);
                 floors.Check(output);
                 if (options.OtherCheckout is { } old) new CheckoutComparison(workspace, new(old)).Run(output);
-                break;
-            case SuiteKind.Ycsb:
-                new YcsbComparison(workspace, options.Ycsb!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.Sweep:
-                new RateSweep(workspace, options.Ycsb!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.Transactions:
                 new TransactionBench(workspace).Run(output);
                 if (options.OtherCheckout is { } other) new CheckoutComparison(workspace, new(other)).Run(output);
                 break;
-            case SuiteKind.Scale: ScaleBench.Run(workspace, options.Scale!, output); break;
-            case SuiteKind.Cliffs:
-                new CliffBench(workspace, options.Cliffs!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.Regions:
-                new RegionBench(workspace, options.Regions!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.Large:
-                new LargeBench(workspace, options.Large!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.RealData:
-                new RealDataBench(workspace, options.RealData!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.Indexes:
-                new IndexBench(workspace, options.Indexes!).RunAsync(output).GetAwaiter().GetResult();
-                break;
-            case SuiteKind.EtcdApi:
-                new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
-                break;
+            case SuiteKind.Ycsb: await new YcsbComparison(workspace, options.Ycsb!).RunAsync(output); break;
+            case SuiteKind.Sweep: await new RateSweep(workspace, options.Ycsb!).RunAsync(output); break;
+            case SuiteKind.Scale: ScaleBench.Run(workspace, targets, output); break;
+            case SuiteKind.Compare: await new CompareBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.Cliffs: await new CliffBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.Regions: await new RegionBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.Large: await new LargeBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.RealData: await new RealDataBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.Indexes: await new IndexBench(workspace, targets).RunAsync(output); break;
+            case SuiteKind.EtcdApi: await new EtcdApiComparison(workspace).RunAsync(output); break;
             case SuiteKind.EtcdCompaction:
-                new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
+                await new CompactionBench(workspace, options.EtcdApi!).RunAsync(output);
                 break;
-            case SuiteKind.HttpApi: new HttpApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult(); break;
-            case SuiteKind.Encryption:
-                new EncryptionComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
-                break;
+            case SuiteKind.HttpApi: await new HttpApiComparison(workspace).RunAsync(output); break;
+            case SuiteKind.Encryption: await new EncryptionComparison(workspace).RunAsync(output); break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;
-        }
-
-        void Interrupt(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            interrupted.Cancel();
         }
     }
 }

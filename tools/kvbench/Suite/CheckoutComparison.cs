@@ -100,6 +100,7 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
             "--target", load.Target, .. cluster.LoadArguments,
             .. Measurements.LoadArguments(_options, load.Operation, load.Callers),
         ]).RunTimed();
+        if (load.Operation == "put") BackgroundWork.AwaitEndAsync(workspace, cluster).GetAwaiter().GetResult();
         var nodes = cluster.CpuTime() - before;
         var operations =
             (double)JsonNode.Parse(report)!["ops_per_second"]! * (_options.Seconds + _options.WarmUpSeconds);

@@ -1,8 +1,6 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using KvStore.Bench.Data;
 using KvStore.Bench.Suite.Large;
-using KvStore.Bench.Suite.RealData;
 
 namespace KvStore.Bench.Suite;
 
@@ -33,10 +31,10 @@ internal sealed class EncryptionComparison(Workspace workspace)
         await using var plain = await LargeNode.StartAsync(workspace, Records, settings);
         await using var encrypted =
             await LargeNode.StartAsync(second, Records, new(settings) { ["EncryptionKeyFile"] = keyFile });
-        foreach (var (home, node) in ((Workspace, LargeNode)[])[(workspace, plain), (second, encrypted)])
+        foreach (var node in (LargeNode[])[plain, encrypted])
         {
             await node.FillAsync(_options.Keys);
-            await BackgroundWork.AwaitEndAsync(home, node.Cluster);
+            await BackgroundWork.AwaitEndAsync(workspace, node.Cluster);
         }
 
         var heading = $"Encryption at rest: {Environment.ProcessorCount} cores, one node with {_options.Keys:N0} "
@@ -75,9 +73,7 @@ internal sealed class EncryptionComparison(Workspace workspace)
         }
     }
 
-    private static double Mebibytes(LargeNode node) => double.Parse(
-        new Command("du", "--summarize", "--block-size=1", node.Cluster.DataDirectory).Run().Split('\t')[0],
-        CultureInfo.InvariantCulture) / (1 << 20);
+    private static double Mebibytes(LargeNode node) => LargeNode.DiskBytesOf(node.Cluster.DataDirectory) / (1 << 20);
 
     /// <summary>Returns the node's CPU time per operation on uniformly chosen keys, in microseconds.</summary>
     private async Task<double> CpuTimeAsync(LargeNode node, Func<int, ValueTask> operation) =>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>The server processes of a running KvStore, etcd or PostgreSQL cluster.</summary>
+/// <summary>The server processes of a running cluster of KvStore or another database.</summary>
 internal interface IServers
 {
     IEnumerable<Process> Nodes();

@@ -2,17 +2,18 @@ using System.Globalization;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>Reads the metrics of the local cluster on the base port.</summary>
+/// <summary>Reads the metrics of a local cluster, by default the one on the base port.</summary>
 internal static class NodeMetrics
 {
     private const int HttpPortOffset = 200;
 
     /// <summary>Returns each series of a metric on the first nodes, with its labels as they are printed.</summary>
     public static async Task<IEnumerable<(string Labels, double Value)>> ReadAsync(Workspace workspace, int nodes,
-        string metric)
+        string metric, int? basePort = null)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        var endpoints = Workspace.Endpoints(workspace.Options.BasePort + HttpPortOffset).Split(',').Take(nodes);
+        var endpoints =
+            Workspace.Endpoints((basePort ?? workspace.Options.BasePort) + HttpPortOffset).Split(',').Take(nodes);
         var pages = await Task.WhenAll(
             endpoints.Select(endpoint => http.GetStringAsync($"http://{endpoint}/metrics", workspace.Interrupted)));
         return

@@ -19,21 +19,21 @@ internal sealed class PostgresCluster : IServers, IDisposable
     private readonly string _directory;
     private readonly List<string> _running = [];
 
-    private PostgresCluster(Workspace workspace) =>
-        (_options, _directory) = (workspace.Options, Directory.CreateDirectory(workspace.PathOf("postgres")).FullName);
+    /// <summary>Has one connection per caller, and prepares repeated statements.</summary>
+    private readonly NpgsqlDataSource _pool;
 
-    /// <summary>Returns a text such as "PostgreSQL 18.1", or null if it is not wanted or not installed.</summary>
-    /// <exception cref="UsageException">The directory that <c>--postgres</c> names has no working server.</exception>
-    public static string? WantedVersion(SuiteOptions options)
+    private PostgresCluster(Workspace workspace)
     {
-        if (!options.WithEtcd) return null;
-        var (code, output, errors) = new Command("sh", "-c", "\"$0\" --version", PathOf(options, "postgres")).TryRun();
-        if (code == 0) return $"PostgreSQL {output.Split(' ')[2]}";
-        if (options.PostgresDirectory is { } directory)
-            throw new UsageException($"--postgres '{directory}' has no program 'postgres' that runs: {errors}");
-        Console.Error.WriteLine("PostgreSQL is not on the PATH (see --postgres), so only KvStore is measured.");
-        return null;
+        (_options, _directory) = (workspace.Options, Directory.CreateDirectory(workspace.PathOf("postgres")).FullName);
+        _pool = new NpgsqlSlimDataSourceBuilder(
+            $"Host=127.0.0.1;Port={_options.PostgresPort};Username={User};Database=postgres;No Reset On Close=true;"
+            + $"Max Auto Prepare=16;Maximum Pool Size={_options.Callers.Max()}").Build();
     }
+
+    /// <inheritdoc cref="PeerProgram.WantedVersion"/>
+    public static string? WantedVersion(SuiteOptions options) => new PeerProgram("PostgreSQL", "postgres",
+        options.PostgresDirectory is null ? null : PathOf(options, "postgres"), "postgres",
+        "conda-forge's postgresql").WantedVersion(options);
 
     public static PostgresCluster Start(Workspace workspace, int standbys)
     {
@@ -50,10 +50,24 @@ internal sealed class PostgresCluster : IServers, IDisposable
         }
     }
 
-    /// <summary>Opens a pool with one connection per caller, which prepares repeated statements.</summary>
-    public NpgsqlDataSource Connect() => new NpgsqlSlimDataSourceBuilder(
-        $"Host=127.0.0.1;Port={_options.PostgresPort};Username={User};Database=postgres;No Reset On Close=true;"
-        + $"Max Auto Prepare=16;Maximum Pool Size={_options.Callers.Max()}").Build();
+    /// <summary>Runs a statement on the primary, and returns the number of rows that it returned.</summary>
+    public async Task<int> RunAsync(string statement, params string[] parameters)
+    {
+        try
+        {
+            await using var command = _pool.CreateCommand(statement);
+            foreach (var value in parameters)
+                command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = value });
+            await using var reader = await command.ExecuteReaderAsync();
+            var rows = 0;
+            while (await reader.ReadAsync()) rows++;
+            return rows;
+        }
+        catch (NpgsqlException e)
+        {
+            throw new BenchException($"PostgreSQL failed to run '{statement}': {e.Message}");
+        }
+    }
 
     /// <summary>The servers with their child processes, except for the workers, which may exit at any time.</summary>
     public IEnumerable<Process> Nodes() =>
@@ -65,6 +79,7 @@ internal sealed class PostgresCluster : IServers, IDisposable
 
     public void Dispose()
     {
+        _pool.Dispose();
         foreach (var data in _running) Run("pg_ctl", "stop", "--pgdata", data, "--mode", "immediate");
         Directory.Delete(_directory, recursive: true);
     }

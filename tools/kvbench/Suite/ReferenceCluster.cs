@@ -3,7 +3,7 @@ using KvStore.Bench.Stores;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>Three nodes of another store that serves etcd's API.</summary>
+/// <summary>Three server processes of etcd, Valkey or the DotNext peer.</summary>
 internal sealed class ReferenceCluster : IServers, IDisposable
 {
     private const int EtcdPeerOffset = 10, ProbesMax = 50;
@@ -28,18 +28,8 @@ internal sealed class ReferenceCluster : IServers, IDisposable
 
     public IEnumerable<Process> Nodes() => _nodes;
 
-    /// <summary>Returns a text such as "etcd 3.6.0", or null if etcd is not to be measured or not installed.</summary>
-    /// <exception cref="UsageException">The program that <c>--etcd</c> names does not run.</exception>
-    public static string? WantedEtcdVersion(SuiteOptions options)
-    {
-        if (!options.WithEtcd) return null;
-        var (code, output, errors) =
-            new Command("sh", "-c", "\"$0\" --version", options.EtcdProgram ?? "etcd").TryRun();
-        if (code == 0) return output.Split('\n')[0].Replace("Version: ", "", StringComparison.Ordinal);
-        if (options.EtcdProgram is { } program) throw new UsageException($"--etcd '{program}' does not run: {errors}");
-        Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
-        return null;
-    }
+    /// <inheritdoc cref="PeerProgram.WantedVersion"/>
+    public static string? WantedEtcdVersion(SuiteOptions options) => options.Etcd.WantedVersion(options);
 
     /// <summary>With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/> lacks.</summary>
     public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null)
@@ -47,7 +37,7 @@ internal sealed class ReferenceCluster : IServers, IDisposable
         var (port, scheme) = (workspace.Options.EtcdPort, certificates is null ? "http" : "https");
         var peerPort = port + EtcdPeerOffset;
         var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(peerPort, id)}"));
-        var program = workspace.Options.EtcdProgram ?? "etcd";
+        var program = workspace.Options.Etcd.File;
         return new(workspace, "etcd", [Workspace.Endpoints(port)], (id, data) => new Command(program,
         [
             "--name", $"n{id}", "--data-dir", data,
@@ -64,6 +54,18 @@ internal sealed class ReferenceCluster : IServers, IDisposable
             $"{prefix}cert-file", certificates.Node(id), $"{prefix}key-file", certificates.NodeKey(id),
             $"{prefix}trusted-ca-file", certificates.Authority, $"{prefix}client-cert-auth",
         ];
+    }
+
+    /// <summary>Starts a primary and two replicas, each of which syncs its log before it confirms a write.</summary>
+    public static ReferenceCluster StartValkey(Workspace workspace)
+    {
+        var port = workspace.Options.ValkeyPort;
+        return new(workspace, "valkey", [], (id, data) => new Command(workspace.Options.Valkey.File,
+        [
+            "--bind", "127.0.0.1", "--port", port + id - 1, "--dir", Directory.CreateDirectory(data).FullName,
+            "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", 0,
+            .. id == 1 ? [] : (object[])["--replicaof", "127.0.0.1", port],
+        ]));
     }
 
     /// <summary>Only the leader of these nodes answers, so each node is a separate candidate.</summary>
@@ -90,7 +92,7 @@ internal sealed class ReferenceCluster : IServers, IDisposable
     {
         foreach (var node in _nodes)
         {
-            node.Kill();
+            node.Kill(entireProcessTree: true);
             node.WaitForExit();
             node.Dispose();
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace KvStore.Bench.Suite;
 
@@ -8,8 +9,14 @@ namespace KvStore.Bench.Suite;
 /// </summary>
 internal static class ServerCpu
 {
-    public static TimeSpan TimeOf(IEnumerable<Process> nodes) =>
-        nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
+    /// <summary>The position of <c>utime</c> after the name in /proc/PID/stat, and its unit.</summary>
+    private const int FirstTimeField = 11, MillisecondsPerTick = 10;
+
+    /// <summary>Includes the children that have exited, such as those that rewrite Valkey's log.</summary>
+    public static TimeSpan TimeOf(IEnumerable<Process> nodes) => TimeSpan.FromMilliseconds(MillisecondsPerTick * nodes
+        .SelectMany(node => File.ReadAllText($"/proc/{node.Id}/stat").Split(") ")[^1].Split(' ')
+            .Skip(FirstTimeField).Take(4))
+        .Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture)));
 
     public static TimeSpan CpuTime(this IServers servers) => TimeOf(servers.Nodes());
 

@@ -3,11 +3,13 @@ namespace KvStore.Bench.Suite;
 internal enum SuiteKind
 {
     Etcd,
+    Floors,
     Checkout,
     Tls,
     Encryption,
     Transactions,
     Scale,
+    Compare,
     Cliffs,
     Regions,
     Large,

@@ -1,11 +1,5 @@
 using System.Globalization;
-using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
-using KvStore.Bench.Suite.Indexes;
-using KvStore.Bench.Suite.Large;
-using KvStore.Bench.Suite.RealData;
-using KvStore.Bench.Suite.Regions;
-using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
 
 namespace KvStore.Bench.Suite;
@@ -14,12 +8,15 @@ namespace KvStore.Bench.Suite;
 internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, int[] Callers, int Keys, int Clients,
     LeaderPlacement Leaders, bool WithEtcd, bool WithDotNext, string? OtherCheckout)
 {
-    public const string Usage = $"""
+    public static readonly string Usage = $"""
         Starts new three-node clusters on this machine, measures them in turn, and prints a table.
 
         tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd, then runs
                                                      --transactions, --production and --workload all, and exits with
                                                      code 1 if a performance floor is missed
+        tools/bench --floors [--leaders spread]      checks only the performance floors, against etcd 3.4
+        tools/bench --compare [--quick]              compares unbatched calls with PostgreSQL, Valkey and etcd 3.6, and
+                                                     measures followers and the cost of compression
         tools/bench --workload a|b|c|d|e|f|all       runs YCSB workloads beside etcd, with spread leaders and TLS
         tools/bench --sweep [--workload a]           draws latency against throughput for both, in the same setup
         tools/bench --production [--against DIR]     measures spread leaders, maintenance and many connecting clients
@@ -41,11 +38,17 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
                                       --transactions, or 11 with --against)
           --seconds N                 duration of one measurement (default 3, or 2 with --transactions and --against)
-          --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
+          --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against,
+                                      "64 1" with --compare)
           --keys N                    distinct keys (default 10000)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
-          --ours-only                 does not start etcd or PostgreSQL
+          --ours-only                 does not start other databases
           --etcd FILE                 the etcd program (default etcd on the PATH)
+          --valkey FILE               the valkey-server program (default the PATH, or installed by --compare)
+          --postgres DIR              the directory of PostgreSQL's programs (with the same default)
+          --against-uncompressed DIR|RELEASE
+                                      --compare: the baseline of the row overwrites (default 0.4.0)
+          --key-order ascending       --large: the order of new keys (default random)
           --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
                                       before followers have synced it, whereas etcd and KvStore sync first.
           --clients N                 clients that connect at once (default 1000)
@@ -56,53 +59,35 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         With --production, whose defaults are 3 rounds of 2 seconds with spread leaders:
           --mebibytes N                   the data that is scrubbed, copied, moved, restored and deleted (default 128)
 
-        {ScaleOptions.Usage}
-
-        {CliffOptions.Usage}
-
-        {RegionOptions.Usage}
-
-        {LargeOptions.Usage}
-
-        {RealDataOptions.Usage}
-
-        {IndexOptions.Usage}
-
         {EtcdApiOptions.Usage}
+
+        The following benchmarks print each row beside its target, and exit with code 1 if a target is missed (--scale
+        only after a failed call or a lost event). --rows selects rows, and --quick uses the smaller defaults.
+
+        {string.Join("\n\n", TargetSuite.All.Select(suite => suite.Usage))}
         """;
+
+    private static readonly string[] Benchmarks =
+        ["--secure", "--transactions", "--api", "--peer", "--production", "--encryption", "--floors"];
 
     private static readonly string[] Switches =
     [
-        "secure", "large", "transactions", "scale", "compaction", "ours-only", "sweep", "production", "cliffs",
-        "regions", "real-data", "indexes", "quick", "encryption",
+        "secure", "transactions", "compaction", "ours-only", "sweep", "production", "quick", "encryption", "floors",
+        .. TargetSuite.All.Select(suite => suite.Name),
     ];
 
-    private static readonly string[] Benchmarks =
-        ["--secure", "--transactions", "--scale", "--api", "--peer", "--production", "--encryption"];
+    /// <summary>Null unless the benchmark is a <see cref="TargetSuite"/>.</summary>
+    public TargetOptions? Targets { get; init; }
 
-    /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
-    public ScaleOptions? Scale { get; init; }
-
-    /// <summary>Null unless the kind is <see cref="SuiteKind.Cliffs"/>.</summary>
-    public CliffOptions? Cliffs { get; init; }
-
-    /// <summary>Null unless the kind is <see cref="SuiteKind.Regions"/>.</summary>
-    public RegionOptions? Regions { get; init; }
-
-    /// <summary>Null unless the kind is <see cref="SuiteKind.Large"/>.</summary>
-    public LargeOptions? Large { get; init; }
-
-    /// <summary>Null unless the kind is <see cref="SuiteKind.RealData"/>.</summary>
-    public RealDataOptions? RealData { get; init; }
-
-    /// <summary>Null unless the kind is <see cref="SuiteKind.Indexes"/>.</summary>
-    public IndexOptions? Indexes { get; init; }
+    /// <summary>The directory of a release that does not compress its log, or null.</summary>
+    public string? UncompressedCheckout { get; init; }
 
     /// <summary>The directory of PostgreSQL's programs, or null to search the <c>PATH</c>.</summary>
     public string? PostgresDirectory { get; init; }
 
-    /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
-    public string? EtcdProgram { get; init; }
+    public required PeerProgram Etcd { get; init; }
+
+    public required PeerProgram Valkey { get; init; }
 
     /// <summary>Null without <c>--api etcd</c>.</summary>
     public EtcdApiOptions? EtcdApi { get; init; }
@@ -125,9 +110,11 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     /// <summary>The port of the primary. The standbys use the following ones.</summary>
     public int PostgresPort => BasePort + 80;
 
+    /// <summary>The port of the primary. The replicas use the following ones.</summary>
+    public int ValkeyPort => BasePort + 90;
+
     public double WarmUpSeconds =>
-        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs or SuiteKind.Large
-            or SuiteKind.RealData or SuiteKind.HttpApi or SuiteKind.Indexes || IsProductionSetup(Kind) ? 1 : 3;
+        Kind is SuiteKind.Etcd or SuiteKind.Scale or SuiteKind.Floors ? Math.Min(3, Seconds) : 1;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -141,24 +128,16 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     {
         var arguments = new Arguments(args, null, Switches);
         var other = arguments.Text("against");
-        var real = Selects(args, "--real-data", "--cliffs", "--regions", "--large")
-            ? RealDataOptions.Take(arguments) : null;
-        var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments) : null;
-        var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments) : null;
-        var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments) : null;
-        var indexes = Selects(args, "--indexes", "--cliffs", "--regions", "--large", "--real-data")
-            ? IndexOptions.Take(arguments) : null;
-        if (cliffs is null && regions is null && large is null && real is null && args.Contains("--quick"))
-            throw new UsageException("--quick needs --cliffs, --regions, --large or --real-data");
-        var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
-            : large is not null ? SuiteKind.Large : real is not null ? SuiteKind.RealData
-            : indexes is not null ? SuiteKind.Indexes
+        var suite = SelectSuite(args);
+        var targets = suite is null ? null : new TargetOptions(suite, arguments);
+        var kind = suite is not null ? suite.Kind
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--encryption") ? SuiteKind.Encryption
-            : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
+            : args.Contains("--transactions") ? SuiteKind.Transactions
+            : args.Contains("--floors") ? SuiteKind.Floors
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Text("callers")
-            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256"
+            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : kind == SuiteKind.Compare ? "64 1"
                 : kind is SuiteKind.Ycsb or SuiteKind.HttpApi or SuiteKind.Indexes ? "64"
                 : other is null ? "1 64 256" : "128");
         var rounds = kind switch
@@ -172,14 +151,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             SuiteKind.Transactions or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 2,
             SuiteKind.Checkout => 2, SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
-        var keys = kind == SuiteKind.Scale ? 2_000_000 : kind == SuiteKind.Encryption ? 1_000_000 : 10_000;
+        var keys = kind == SuiteKind.Scale ? targets!.Keys : kind == SuiteKind.Encryption ? 1_000_000 : 10_000;
         var peer = arguments.Text("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: cliffs?.Rounds ?? large?.Rounds ?? real?.Rounds ?? indexes?.Rounds
-                ?? arguments.Integer("rounds", rounds, 1, 1000),
-            Seconds: cliffs?.Seconds ?? large?.Seconds ?? real?.Seconds ?? indexes?.Seconds
-                ?? arguments.Real("seconds", seconds, 0.1, 3600),
+            Rounds: targets?.Rounds ?? arguments.Integer("rounds", rounds, 1, 1000),
+            Seconds: targets?.Seconds ?? arguments.Real("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: arguments.Integer("keys", keys, 1, 100_000_000),
             Clients: arguments.Integer("clients", 1000, 1, 20_000),
@@ -188,27 +165,34 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             WithEtcd: !args.Contains("--ours-only"), WithDotNext: peer is not null,
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
-            Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
-            Cliffs = cliffs, Regions = regions, Large = large, RealData = real, EtcdProgram = arguments.Text("etcd"),
-            Indexes = indexes, PostgresDirectory = arguments.Text("postgres"),
+            Targets = targets, PostgresDirectory = arguments.Text("postgres"),
+            UncompressedCheckout = kind == SuiteKind.Compare && arguments.Text("against-uncompressed") is { } plain
+                ? Path.GetFullPath(plain) : null,
+            Etcd = new("etcd", "etcd", arguments.Text("etcd"), "etcd", "one of etcd's releases"),
+            Valkey = new("Valkey", "valkey", arguments.Text("valkey"), "valkey-server", "conda-forge's valkey-server"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
-                ? arguments.Integer("mebibytes", 128, 1, 4096) : large?.Mebibytes ?? 0,
+                ? arguments.Integer("mebibytes", 128, 1, 4096) : kind == SuiteKind.Large ? targets!.Mebibytes : 0,
             BasePort = arguments.Integer("base-port", 7601, 1024, 65_000),
         };
         arguments.RejectUnread("tools/bench --help");
         return options;
     }
 
-    /// <exception cref="UsageException">The benchmark is combined with another one, or those options.</exception>
-    private static bool Selects(string[] args, string benchmark, params string[] excluded)
+    /// <exception cref="UsageException">The benchmark is combined with another, or a foreign option.</exception>
+    private static TargetSuite? SelectSuite(string[] args)
     {
-        if (!args.Contains(benchmark)) return false;
-        string[] others = [.. Benchmarks, "--sweep", "--workload", "--compaction", .. excluded];
-        if (args.Intersect(others).FirstOrDefault() is { } other)
-            throw new UsageException($"{benchmark} cannot be combined with {other}");
-        return true;
+        if (Array.Find(TargetSuite.All, each => args.Contains($"--{each.Name}")) is not { } suite)
+            return args.Contains("--quick") ? throw new UsageException("--quick needs a benchmark with rows") : null;
+        string[] others =
+        [
+            .. Benchmarks, "--sweep", "--workload", "--compaction",
+            .. TargetSuite.All.Where(each => each != suite).Select(each => $"--{each.Name}"),
+            .. suite.Baseline is null ? (string[])["--against"] : [],
+        ];
+        return args.Intersect(others).FirstOrDefault() is { } other
+            ? throw new UsageException($"--{suite.Name} cannot be combined with {other}") : suite;
     }
 
     private static bool IsProductionSetup(SuiteKind kind) =>

@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using Grpc.Core;
-using KvStore.Client;
 
 namespace KvStore.Bench.Suite;
 
@@ -33,11 +31,11 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
                 {
                     results.AddRange(await measure(row));
                 }
-                catch (Exception e) when (e is BenchException or KvException or RpcException or HttpRequestException
-                    or IOException or OperationCanceledException)
+                catch (Exception e)
                 {
                     interrupted.ThrowIfCancellationRequested();
-                    results.Add(new(name, $"failed: {e.Message.ReplaceLineEndings(" ")}", null, "", false));
+                    if (e is not BenchException) Console.Error.WriteLine(e);
+                    results.Add(TargetResult.Failed(name, e));
                 }
                 foreach (var result in results[first..]) Console.Error.WriteLine(Line(result));
                 Console.Error.WriteLine($"row {name} took {clock.Elapsed.TotalSeconds:N0} s");
@@ -64,5 +62,5 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
 
     private string Line(TargetResult result) =>
         $"| {result.Load} | {result.Measured} |{(HasEtcdColumn ? $" {result.Etcd ?? "n/a"} |" : "")} {result.Target} "
-        + $"| {result.IsMet switch { true => "yes", false => "no", null => "unknown" }} |";
+        + $"| {result.IsMet switch { true => "yes", false => "no", _ => result.Target == "none" ? "" : "unknown" }} |";
 }

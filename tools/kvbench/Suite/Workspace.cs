@@ -1,10 +1,11 @@
 namespace KvStore.Bench.Suite;
 
 /// <summary>A temporary directory for data directories, on the same disk as the checkout.</summary>
-internal sealed class Workspace(Checkout checkout, SuiteOptions options, CancellationToken interrupted) : IDisposable
+internal sealed class Workspace(Checkout checkout, SuiteOptions options, CancellationToken interrupted,
+    string? parent = null) : IDisposable
 {
     private readonly DirectoryInfo _directory =
-        Directory.CreateDirectory(Path.Combine(checkout.Root, $".bench.{Path.GetRandomFileName()}"));
+        Directory.CreateDirectory(Path.Combine(parent ?? checkout.Root, $".bench.{Path.GetRandomFileName()}"));
 
     public Checkout Checkout => checkout;
 
@@ -12,8 +13,9 @@ internal sealed class Workspace(Checkout checkout, SuiteOptions options, Cancell
 
     public CancellationToken Interrupted => interrupted;
 
-    /// <summary>Creates another workspace for measurements that need other options.</summary>
-    public Workspace With(SuiteOptions other) => new(checkout, other, interrupted);
+    /// <summary>Creates another workspace for measurements that need other options or programs.</summary>
+    public Workspace With(SuiteOptions other, Checkout? programs = null) =>
+        new(programs ?? checkout, other, interrupted, _directory.Parent!.FullName);
 
     public string PathOf(string name) => Path.Combine(_directory.FullName, name);
 

@@ -3,7 +3,7 @@ using KvStore.Bench.Suite.Scale;
 namespace KvStore.Bench.Suite.Cliffs;
 
 /// <summary>Measures hot keys, many ranges, deleted keys and pauses, and prints the results and targets.</summary>
-internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
+internal sealed class CliffBench(Workspace workspace, TargetOptions cliffs)
 {
     private const double ManyRangesRatioMin = 0.8;
     private static readonly (int Callers, int RatioMin)[] PutTargets = [(64, 8), (256, 12)];
@@ -20,7 +20,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
             + $"{_etcdVersion ?? "no etcd"}; medians of {cliffs.Rounds} rounds of {cliffs.Seconds} s; nodes that lead "
             + $"groups: {(int)_options.Leaders}.";
         return new TargetTable(heading, cliffs.Reductions()) { HasEtcdColumn = true }
-            .MeasureAsync(cliffs.Rows, MeasureAsync, output, workspace.Interrupted);
+            .MeasureAsync(cliffs.Rows<CliffRow>(), MeasureAsync, output, workspace.Interrupted);
     }
 
     private async Task<List<TargetResult>> MeasureAsync(CliffRow row) => row switch

@@ -17,7 +17,7 @@ internal sealed record EtcdApiOptions(double Gigabytes)
         if (compacts && api != "etcd") throw new UsageException("--compaction needs --api etcd");
         if (api is null) return null;
         if (api is not ("etcd" or "http")) throw new UsageException($"--api is '{api}'; expected etcd or http");
-        if (args.Intersect(["--secure", "--transactions", "--scale", "--against", "--peer"])
+        if (args.Intersect(["--secure", "--transactions", "--against", "--peer"])
             .FirstOrDefault() is { } other)
             throw new UsageException($"--api cannot be combined with {other}");
         return api == "http" ? SuiteKind.HttpApi : compacts ? SuiteKind.EtcdCompaction : SuiteKind.EtcdApi;

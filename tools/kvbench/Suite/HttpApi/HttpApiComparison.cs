@@ -69,11 +69,11 @@ internal sealed class HttpApiComparison(Workspace workspace)
         List<TargetResult> results = [];
         foreach (var callers in _options.Callers)
         {
-            var rounds = apis.ConvertAll(_ => new List<(double Rate, double Cpu)>());
-            for (var round = 0; round < _options.Rounds; round++)
-                foreach (var (api, samples) in apis.Zip(rounds)) samples.Add(await MeasureAsync(api, row, callers));
-            var rates = rounds.ConvertAll(samples => BenchTable.Median(samples.Select(sample => sample.Rate)));
-            var cpu = rounds.ConvertAll(samples => BenchTable.Median(samples.Select(sample => sample.Cpu)));
+            var loads = apis.ConvertAll(api => new MeasuredLoad(api.Servers,
+                _ => (row == Row.Gets ? api.Get : api.Put)(Random.Shared.Next(_keys.Length))));
+            await MeasuredLoad.MeasureInTurnAsync(workspace, callers, loads);
+            var rates = loads.ConvertAll(each => each.Throughput.PerSecond);
+            var cpu = loads.ConvertAll(each => each.Throughput.ServerMicroseconds);
             var load = $"{row}, {callers} callers";
             results.Add(rates is [var rate, _, var etcd]
                 ? new(load, $"{rate:N0} per second, {rate / etcd:F1} times etcd's", $"{etcd:N0} per second",
@@ -85,19 +85,6 @@ internal sealed class HttpApiComparison(Workspace workspace)
                 cpu[0] <= CpuRatioMax * cpu[1]));
         }
         return results;
-    }
-
-    /// <returns>The operations per second, and the CPU time of all nodes per operation in microseconds.</returns>
-    private async Task<(double Rate, double Cpu)> MeasureAsync(Api api, Row row, int callers)
-    {
-        var call = row == Row.Gets ? api.Get : api.Put;
-        await LoadAsync(_options.WarmUpSeconds);
-        var result = (await api.Servers.MeasureAsync(() => LoadAsync(_options.Seconds))).RequireSuccess();
-        return (result.PerSecond, result.ServerMicroseconds);
-
-        Task<LoadResult> LoadAsync(double seconds) => LoadDriver.RunClosedAsync(
-            () => call(Random.Shared.Next(_keys.Length)), callers,
-            Task.Delay(TimeSpan.FromSeconds(seconds), workspace.Interrupted));
     }
 
     /// <summary>The calls of one API, which take the number of a key, and its servers.</summary>

@@ -4,7 +4,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Indexes;
 
 /// <summary>Measures the cost of indexes against its targets, and their rates beside PostgreSQL.</summary>
-internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
+internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
 {
     private const double InsertRatioMax = 1.5, LookupRatioMax = 3, PutRatioMax = 1.03;
     private const int CountedInserts = 200;
@@ -36,7 +36,7 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
         var table = new TargetTable(heading, []) { HasEtcdColumn = true, PeerName = "PostgreSQL" };
         try
         {
-            await table.MeasureAsync(indexes.Rows, row => row switch
+            await table.MeasureAsync(indexes.Rows<IndexRow>(), row => row switch
             {
                 IndexRow.Commands => CountCommandsAsync(),
                 IndexRow.Puts => Task.FromResult(ComparePuts()),
@@ -105,26 +105,25 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
         if (withPostgres) _postgres ??= PostgresCluster.Start(workspace, standbys: 1);
         await using var client = await cluster.ConnectAsync();
         using var http = new HttpStore();
-        using var theirs = _postgres is null ? null : new PostgresUserTable(_postgres);
+        var theirs = _postgres is null ? null : new PostgresUserTable(_postgres);
         var ours = new KvUserTable(cluster, client.Keyspace("default"));
         if (!_isFilled) await FillAsync(ours, theirs);
 
-        List<Load> loads = [LoadOn(ours)];
-        if (row == IndexRow.Inserts) loads.Add(new(cluster, () => ours.InsertByHandAsync(NewUser())));
+        List<MeasuredLoad> loads = [LoadOn(ours)];
+        if (row == IndexRow.Inserts) loads.Add(new(cluster, _ => ours.InsertByHandAsync(NewUser())));
         if (row == IndexRow.Lookups)
         {
             var node = cluster.Endpoints[0];
             loads.Add(new(cluster,
-                () => http.LookUpAsync(node, UserRecord.Prefix, KvUserTable.EmailIndex, StoredUser().Email)));
-            loads.Add(new(cluster, () => http.GetAsync(node, UserRecord.Prefix + StoredUser().Id)));
+                _ => http.LookUpAsync(node, UserRecord.Prefix, KvUserTable.EmailIndex, StoredUser().Email)));
+            loads.Add(new(cluster, _ => http.GetAsync(node, UserRecord.Prefix + StoredUser().Id)));
         }
         if (theirs is not null) loads.Add(LoadOn(theirs));
-        await MeasureInTurnAsync(loads);
+        await MeasuredLoad.MeasureInTurnAsync(workspace, _options.Callers[0], loads);
 
         var rate = new TargetResult(
             row == IndexRow.Pages ? $"pages of {UserRecord.PageSize} records" : row.ToString().ToLowerInvariant(),
-            $"{Throughput.Median(loads[0].Rounds)}", theirs is null ? null : $"{Throughput.Median(loads[^1].Rounds)}",
-            "none", null);
+            $"{loads[0].Throughput}", theirs is null ? null : $"{loads[^1].Throughput}", "none", null);
         return row switch
         {
             IndexRow.Inserts =>
@@ -133,19 +132,19 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
             _ => [rate],
         };
 
-        Load LoadOn(IUserTable table) => new(table.Servers, row switch
+        MeasuredLoad LoadOn(IUserTable table) => new(table.Servers, row switch
         {
-            IndexRow.Inserts => () => table.InsertAsync(NewUser()),
-            IndexRow.Lookups => () => table.LookUpAsync(StoredUser()),
-            _ => () => table.ReadPageAsync(StoredUser()),
+            IndexRow.Inserts => _ => table.InsertAsync(NewUser()),
+            IndexRow.Lookups => _ => table.LookUpAsync(StoredUser()),
+            _ => _ => table.ReadPageAsync(StoredUser()),
         });
     }
 
-    private static TargetResult CpuRatio(string name, Load load, string baselineName, Load baseline, double ratioMax)
+    private static TargetResult CpuRatio(string name, MeasuredLoad load, string baselineName, MeasuredLoad baseline,
+        double ratioMax)
     {
-        var ratio = BenchTable.Median(
-            load.Rounds.Zip(baseline.Rounds, (first, second) => first.ServerMicroseconds / second.ServerMicroseconds));
-        return new($"server CPU time of {name}", $"{Throughput.Median(load.Rounds).ServerMicroseconds:N1} µs, "
+        var ratio = load.RatioTo(baseline, round => round.ServerMicroseconds);
+        return new($"server CPU time of {name}", $"{load.Throughput.ServerMicroseconds:N1} µs, "
             + $"{ratio:N2} times that of {baselineName}", null, $"at most {ratioMax} times", ratio <= ratioMax);
     }
 
@@ -164,23 +163,7 @@ internal sealed class IndexBench(Workspace workspace, IndexOptions indexes)
         new ParallelOptions { MaxDegreeOfParallelism = _options.Callers[0], CancellationToken = workspace.Interrupted },
         (number, _) => table.InsertAsync(new UserRecord(number)));
 
-    private async Task MeasureInTurnAsync(List<Load> loads)
-    {
-        foreach (var load in loads) await RunAsync(load, _options.WarmUpSeconds);
-        for (var round = 0; round < indexes.Rounds; round++)
-        foreach (var load in loads)
-            load.Rounds.Add((await load.Servers.MeasureAsync(() => RunAsync(load, indexes.Seconds))).Throughput);
-
-        async Task<LoadResult> RunAsync(Load load, double seconds) => (await LoadDriver.RunClosedAsync(load.Operation,
-            _options.Callers[0], Task.Delay(TimeSpan.FromSeconds(seconds), workspace.Interrupted))).RequireSuccess();
-    }
-
     private UserRecord NewUser() => new(_records + Interlocked.Increment(ref _inserted));
 
     private UserRecord StoredUser() => new(Random.Shared.Next(_records));
-
-    private sealed record Load(IServers Servers, Func<ValueTask> Operation)
-    {
-        public List<Throughput> Rounds { get; } = [];
-    }
 }

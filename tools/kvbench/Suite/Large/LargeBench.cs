@@ -6,7 +6,7 @@ using KvStore.Bench.Suite.RealData;
 namespace KvStore.Bench.Suite.Large;
 
 /// <summary>Measures memory, restarts and transfers with large data, and prints the results and targets.</summary>
-internal sealed class LargeBench(Workspace workspace, LargeOptions large)
+internal sealed class LargeBench(Workspace workspace, TargetOptions large)
 {
     private const int SmallValueBytes = 100, LargeValueBytes = 1000;
     private const double BytesPerKeyMax = 48, RestartSecondsMax = 5, RestartRatioMax = 2;
@@ -18,7 +18,7 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
         var heading = $"Large data: {Environment.ProcessorCount} cores, new keys in "
             + $"{large.KeyOrder.ToString().ToLowerInvariant()} order; medians of {large.Rounds} rounds.";
         return new TargetTable(heading, large.Reductions())
-            .MeasureAsync(large.Rows, MeasureAsync, output, workspace.Interrupted);
+            .MeasureAsync(large.Rows<LargeRow>(), MeasureAsync, output, workspace.Interrupted);
     }
 
     private async Task<List<TargetResult>> MeasureAsync(LargeRow row) => row switch

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using KvStore.Bench.Data;
 using KvStore.Bench.Suite.Ycsb;
 using KvStore.Client;
@@ -50,6 +51,11 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
         }
     }
 
+    /// <summary>Counts allocated blocks, because the length of a sparse or preallocated file differs.</summary>
+    public static double DiskBytesOf(string directory) => double.Parse(
+        new Command("du", "--summarize", "--block-size=1", directory).Run().Split('\t')[0],
+        CultureInfo.InvariantCulture);
+
     /// <summary>Adds keys until there are <paramref name="keys"/>.</summary>
     public async Task FillAsync(int keys)
     {
@@ -70,6 +76,14 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
     public async Task<LoadResult> MeasureGetsAsync(double seconds) =>
         (await LoadDriver.RunClosedAsync(() => GetAsync((int)Zipfian.Scrambled(Keys)), Readers,
             Task.Delay(TimeSpan.FromSeconds(seconds), workspace.Interrupted))).RequireSuccess();
+
+    /// <summary>Reads all records in key order.</summary>
+    public async ValueTask ScanAsync()
+    {
+        var keys = await client.ScanAsync(KvRange.Prefix(records.Letters), null, workspace.Interrupted)
+            .CountAsync(workspace.Interrupted);
+        if (keys != Keys) throw new BenchException($"A scan returned {keys} of {Keys} keys.");
+    }
 
     /// <summary>Kills the node, empties the page cache of its files, and times the start until it is ready.</summary>
     public async Task<TimeSpan> RestartAsync()
@@ -106,7 +120,7 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
         }
     }
 
-    private async ValueTask GetAsync(int number)
+    public async ValueTask GetAsync(int number)
     {
         var key = records.KeyOf(number);
         if (await client.GetAsync(key) is not { } entry || !records.IsValueOf(number, entry.Value.Span))

@@ -9,10 +9,11 @@ namespace KvStore.Bench.Suite.RealData;
 /// Measures reads, disk space and backups on data that was written in random key order and exceeds the record memory,
 /// compares with etcd, and prints the results and targets.
 /// </summary>
-internal sealed class RealDataBench(Workspace workspace, RealDataOptions options)
+internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
 {
     private const double JsonGigabytes = 1, RandomGigabytes = 0.25, RestoreGigabytes = 0.3;
     private const int CacheKeys = 100_000_000, CacheMebibytes = 4096, Callers = 64, SmallValueBytes = 100;
+    private const int MemoryMebibytesMin = 512, FullRecordMebibytes = 256, RecordMebibytesMin = 16;
 
     /// <summary>A memory limit whose record cache holds <see cref="JsonGigabytes"/>.</summary>
     private const int FittingMebibytes = 8192;
@@ -36,7 +37,7 @@ internal sealed class RealDataBench(Workspace workspace, RealDataOptions options
         try
         {
             await new TargetTable(heading, options.Reductions()) { HasEtcdColumn = true }
-                .MeasureAsync(options.Rows, MeasureAsync, output, workspace.Interrupted);
+                .MeasureAsync(options.Rows<RealDataRow>(), MeasureAsync, output, workspace.Interrupted);
         }
         finally
         {
@@ -58,7 +59,7 @@ internal sealed class RealDataBench(Workspace workspace, RealDataOptions options
             RealDataRow.Restore =>
                 [await new RestoreBench(workspace, RestoreGigabytes * options.Fraction).MeasureAsync()],
             RealDataRow.Lists => [await new ListBench(workspace, JsonGigabytes * options.Fraction, Callers)
-                .MeasureAsync(options.Settings(FittingMebibytes), WithEtcd)],
+                .MeasureAsync(Settings(FittingMebibytes), WithEtcd)],
             RealDataRow.Api => await MeasureEtcdApiAsync(),
             RealDataRow.Ycsb => await MeasureYcsbAsync(),
             RealDataRow.Puts => SpreadPutBench.Measure(workspace, WithEtcd, (Callers, RatioMin: 5)),
@@ -85,9 +86,9 @@ internal sealed class RealDataBench(Workspace workspace, RealDataOptions options
     private async Task<TargetResult> MeasureCacheAsync()
     {
         await using var node = await LargeNode.StartAsync(workspace,
-            SmallValues with { Letters = RecordSet.FourRanges }, options.Settings(CacheMebibytes));
+            SmallValues with { Letters = RecordSet.FourRanges }, Settings(CacheMebibytes));
         await node.FillAsync((int)(CacheKeys * options.Fraction));
-        return await ZipfianBench.MeasureAsync(workspace, node, options.MemoryMebibytes(CacheMebibytes));
+        return await ZipfianBench.MeasureAsync(workspace, node, MemoryMebibytes(CacheMebibytes));
     }
 
     /// <summary>Returns an idle node with the records, which is the previous row's node if that has them.</summary>
@@ -97,11 +98,21 @@ internal sealed class RealDataBench(Workspace workspace, RealDataOptions options
         if (_filled?.Records != records) await StopNodeAsync();
         // The default history of a million revisions would take as much space as the live records.
         _filled ??= await LargeNode.StartAsync(workspace, records,
-            new(options.Settings(FittingMebibytes)) { ["HistoryRevisionsKept"] = Math.Max(100, keys / 100) });
+            new(Settings(FittingMebibytes)) { ["HistoryRevisionsKept"] = Math.Max(100, keys / 100) });
         await _filled.FillAsync(keys);
         await BackgroundWork.AwaitEndAsync(workspace, _filled.Cluster);
         return _filled;
     }
+
+    /// <summary>Returns the memory limit of a node that has <paramref name="full"/> MiB in a full run.</summary>
+    private int MemoryMebibytes(int full) => Math.Max(MemoryMebibytesMin, (int)(full * options.Fraction));
+
+    /// <summary>Returns the settings of such a node. Balancing is off, because moves would copy the records.</summary>
+    private Dictionary<string, object> Settings(int fullMemoryMebibytes) => new()
+    {
+        ["MemoryMebibytesMax"] = MemoryMebibytes(fullMemoryMebibytes), ["BalanceNewCluster"] = false,
+        ["RecordMemoryMebibytes"] = Math.Max(RecordMebibytesMin, (int)(FullRecordMebibytes * options.Fraction)),
+    };
 
     private async Task StopNodeAsync()
     {

@@ -1,5 +1,4 @@
 using KvStore.Bench.Suite.Large;
-using KvStore.Client;
 
 namespace KvStore.Bench.Suite.RealData;
 
@@ -14,10 +13,10 @@ internal static class ScanBench
         using var second = workspace.With(workspace.Options with { BasePort = workspace.Options.SecondPort });
         await using var small = await LargeNode.StartAsync(second, large.Records, []);
         await small.FillAsync(large.Keys / SizeRatio);
-        await ScanAsync(small);
+        await small.ScanAsync();
         var (diskReads, _) = await CacheWarmUp.RunAsync(workspace, nodes: 1, async _ =>
         {
-            await ScanAsync(large);
+            await large.ScanAsync();
             return large.Keys;
         });
         List<(double Large, double Small)> rounds = [];
@@ -32,16 +31,9 @@ internal static class ScanBench
         // Returns nanoseconds per byte.
         async Task<double> MeasureAsync(LargeNode node)
         {
-            var scans = await node.Cluster.MeasureAsync(() => LoadDriver.RunClosedAsync(() => ScanAsync(node),
+            var scans = await node.Cluster.MeasureAsync(() => LoadDriver.RunClosedAsync(node.ScanAsync,
                 callers: 1, Task.Delay(TimeSpan.FromSeconds(workspace.Options.Seconds), workspace.Interrupted)));
             return 1000 * scans.RequireSuccess().ServerMicroseconds / node.LiveBytes;
-        }
-
-        async ValueTask ScanAsync(LargeNode node)
-        {
-            var keys = await node.Client.ScanAsync(KvRange.Prefix(node.Records.Letters), null, workspace.Interrupted)
-                .CountAsync(workspace.Interrupted);
-            if (keys != node.Keys) throw new BenchException($"A scan returned {keys} of {node.Keys} keys.");
         }
     }
 }

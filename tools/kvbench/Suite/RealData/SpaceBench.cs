@@ -1,4 +1,3 @@
-using System.Globalization;
 using KvStore.Bench.Suite.Large;
 
 namespace KvStore.Bench.Suite.RealData;
@@ -45,10 +44,5 @@ internal sealed class SpaceBench(Workspace workspace, LargeNode node)
     private Task<double> CountReclamationsAsync() =>
         NodeMetrics.SumAsync(workspace, nodes: 1, "kvstore_reclamations_total");
 
-    /// <summary>Counts allocated blocks, because the length of a sparse or preallocated file differs.</summary>
-    private double SpacePerLiveByte()
-    {
-        var bytes = new Command("du", "--summarize", "--block-size=1", node.StoresDirectory).Run().Split('\t')[0];
-        return double.Parse(bytes, CultureInfo.InvariantCulture) / node.LiveBytes;
-    }
+    private double SpacePerLiveByte() => LargeNode.DiskBytesOf(node.StoresDirectory) / node.LiveBytes;
 }

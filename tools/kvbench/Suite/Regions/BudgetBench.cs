@@ -8,7 +8,7 @@ namespace KvStore.Bench.Suite.Regions;
 /// Compares the median latency of each operation from one region with its budget of round trips. A quorum is one round
 /// trip from the leader. Every region has a replica, so the nearest one costs no round trip.
 /// </summary>
-internal sealed class BudgetBench(RegionCluster cluster, RegionOptions options, string region,
+internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, string region,
     CancellationToken interrupted)
 {
     private const int SamplesMin = 5;

@@ -6,7 +6,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Regions;
 
 /// <summary>Compares the rates of a replica copy, a range move and a backup with those over loopback.</summary>
-internal sealed class BulkBench(Workspace workspace, RegionOptions options)
+internal sealed class BulkBench(Workspace workspace, TargetOptions options)
 {
     private const int ValueBytes = 1024, Loaders = 4096;
     private const double RatioMin = 0.5;

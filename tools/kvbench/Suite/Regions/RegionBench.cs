@@ -3,7 +3,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Regions;
 
 /// <summary>Measures clusters that span three simulated regions, and prints the results and targets.</summary>
-internal sealed class RegionBench(Workspace workspace, RegionOptions options)
+internal sealed class RegionBench(Workspace workspace, TargetOptions options)
 {
     private const double PutRatioMin = 0.8;
     private static readonly int[] PutCallers = [256, 4096];
@@ -15,7 +15,7 @@ internal sealed class RegionBench(Workspace workspace, RegionOptions options)
             $"Three regions {RoundTrip.TotalMilliseconds} ms apart, {Environment.ProcessorCount} cores; leaders in "
             + $"{RegionLayout.Home} with --survive region; the load is {options.Rate:N0} puts per second.",
             options.Reductions())
-        .MeasureAsync(options.Rows, MeasureAsync, output, workspace.Interrupted);
+        .MeasureAsync(options.Rows<RegionRow>(), MeasureAsync, output, workspace.Interrupted);
 
     private async Task<List<TargetResult>> MeasureAsync(RegionRow row) => row switch
     {

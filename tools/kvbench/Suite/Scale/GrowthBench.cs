@@ -15,7 +15,7 @@ internal static class GrowthBench
     /// <param name="Placement">Changes whenever a range or a replica moves.</param>
     private sealed record Sample(double Ratio, int Groups, string Placement);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
+    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
     {
         var (keys, interrupted) = (new NumberedKeys("user/", workspace.Options.Keys), workspace.Interrupted);
         await using var cluster = await ScaleCluster.StartAsync(workspace, []);

@@ -16,7 +16,7 @@ internal static class ManyGroupsBench
     /// <summary>CPU time and resident memory are those of all nodes together, before the first put.</summary>
     public sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
+    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
     {
         var few = await MeasureAsync(workspace, FewGroups, options.Ranges);
         var many = await MeasureAsync(workspace, options.Groups, options.Ranges);

@@ -12,7 +12,7 @@ internal static class MoveBench
     /// <summary>Lets the puts that waited for a move complete before the next one begins.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(300);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
+    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
     {
         var interrupted = workspace.Interrupted;
         await using var cluster =

@@ -6,13 +6,13 @@ namespace KvStore.Bench.Suite.Scale;
 internal static class ScaleBench
 {
     /// <exception cref="BenchException">A call failed, or a watch lost or repeated an event.</exception>
-    public static void Run(Workspace workspace, ScaleOptions options, TextWriter output)
+    public static void Run(Workspace workspace, TargetOptions options, TextWriter output)
     {
         output.WriteLine($"\nScaling out: all nodes on this machine, {Environment.ProcessorCount} cores.\n");
         output.WriteLine("| load | measured | target | target met |");
         output.WriteLine("|---|---|---|---|");
         var faults = new List<string>();
-        foreach (var row in options.Rows)
+        foreach (var row in options.Rows<ScaleTarget>())
         {
             var result = MeasureAsync(workspace, options, row).GetAwaiter().GetResult();
             output.WriteLine($"| {Text(result.Load)} | {Text(result.Measured)} | {result.Target} | "
@@ -23,7 +23,7 @@ internal static class ScaleBench
         if (faults.Count > 0) throw new BenchException(string.Join('\n', faults));
     }
 
-    private static Task<ScaleResult> MeasureAsync(Workspace workspace, ScaleOptions options, ScaleTarget row) =>
+    private static Task<ScaleResult> MeasureAsync(Workspace workspace, TargetOptions options, ScaleTarget row) =>
         row switch
         {
             ScaleTarget.Move => MoveBench.RunAsync(workspace, options),

@@ -21,7 +21,8 @@ internal sealed class RateSweep(Workspace workspace, YcsbOptions ycsb)
         output.WriteLine("|---|---|---|---|---|---|---|---|");
         await _clusters.RunAsync(tables => SweepAsync(tables, output));
         if (_sustained.Count == 0) throw new BenchException("No store sustained the first rate. Lower --rate.");
-        var path = ycsb.ChartFile ?? Path.Combine(workspace.Checkout.Root, "docs/performance.svg");
+        var path = ycsb.ChartFile
+            ?? $"{Directory.CreateDirectory($"{workspace.Checkout.Root}/artifacts").FullName}/latency.svg";
         new LatencyChart(_sustained).Draw(title, _clusters.Setup).Save(path);
         output.WriteLine($"\nThe chart is in {path}.");
     }

@@ -11,7 +11,7 @@ internal sealed record YcsbOptions(Workload[] Workloads, double? Rate, double Ra
 
         With --sweep, whose defaults are workload a, 5 seconds per rate and spread leaders:
           --rate N, --rate-max N          the first rate (default 500), and the highest rate to try
-          --chart FILE                    the SVG file to write (default docs/performance.svg)
+          --chart FILE                    the SVG file to write (default artifacts/latency.svg)
         """;
 
     private const double RateLimit = 10_000_000, FirstSweepRate = 500;

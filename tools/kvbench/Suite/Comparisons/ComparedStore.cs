@@ -1,0 +1,7 @@
+namespace KvStore.Bench.Suite.Comparisons;
+
+/// <summary>A running cluster, and the unbatched calls with which it is compared.</summary>
+/// <param name="Get">Receives the number of the caller and a key.</param>
+/// <param name="Put">Also receives a value.</param>
+internal sealed record ComparedStore(IServers Servers, Func<int, string, ValueTask> Get,
+    Func<int, string, string, ValueTask> Put);

@@ -1,0 +1,185 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Text;
+using Google.Protobuf;
+using Grpc.Net.Client;
+using KvStore.Bench.Data;
+using KvStore.Bench.Stores;
+using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.HttpApi;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Bench.Suite.Comparisons;
+
+/// <summary>
+/// Starts and fills each cluster when a row first needs it, and keeps it for the later rows. Every caller has its own
+/// connection to each node that it uses. KvStore's first node leads all groups.
+/// </summary>
+internal sealed class ComparedStores(Workspace workspace) : IDisposable
+{
+    public const int Leader = 0, Follower = 1;
+    private const int Nodes = 3, ConnectAttemptsMax = 100;
+    private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Random values of 100 bytes.</summary>
+    private static readonly string[] Values =
+        [.. Enumerable.Range(0, 4096).Select(_ => Convert.ToBase64String(RandomValues.Create(75)))];
+
+    private readonly SuiteOptions _options = workspace.Options;
+    private readonly int _callers = workspace.Options.Callers.Max();
+
+    /// <summary>Keys of 16 bytes, whose first letters spread them over the four initial ranges.</summary>
+    private readonly string[] _keys = [.. Enumerable.Range(0, workspace.Options.Keys)
+        .Select(i => "bjpv"[i % 4] + i.ToString("D15", CultureInfo.InvariantCulture))];
+
+    private readonly Stack<IDisposable> _opened = [];
+    private readonly Dictionary<IServers, ObjectStore> _objects = [];
+    private readonly Dictionary<Checkout, Task<ComparedStore>> _releases = [];
+    private Task<ComparedStore>? _etcd, _postgres, _valkey;
+
+    private HttpStore Http => field ??= Open(new HttpStore());
+
+    public MeasuredLoad Gets(ComparedStore store) => new(store.Servers, caller => store.Get(caller, Any(_keys)));
+
+    public MeasuredLoad Puts(ComparedStore store) =>
+        new(store.Servers, caller => store.Put(caller, Any(_keys), Any(Values)));
+
+    /// <summary>Returns KvStore's HTTP API.</summary>
+    /// <param name="node">The node that receives the calls, or null for a random node per call.</param>
+    /// <param name="baseline">Another release, or null for this checkout.</param>
+    public async Task<ComparedStore> HttpAsync(int? node, Checkout? baseline = null)
+    {
+        var checkout = baseline ?? workspace.Checkout;
+        if (!_releases.TryGetValue(checkout, out var started)) _releases[checkout] = started = StartAsync();
+        var cluster = (LocalCluster)(await started).Servers;
+        cluster.PlaceLeaders(LeaderPlacement.One);
+        return HttpOf(cluster, node);
+
+        async Task<ComparedStore> StartAsync() => await FillAsync(HttpOf(
+            Open(LocalCluster.Start(workspace, checkout, baseline is null ? _options.BasePort : _options.SecondPort,
+                settings: new() { ["BalanceNewCluster"] = false })), Leader));
+    }
+
+    /// <summary>Returns puts of KvStore's gRPC API without the SDK, which would send each call to the leader.</summary>
+    public async Task<MeasuredLoad> UnaryPutsAsync(int node)
+    {
+        var cluster = (LocalCluster)(await HttpAsync(node)).Servers;
+        var clients = PerCaller(() => new Kv.KvClient(Open(GrpcChannel.ForAddress($"http://{cluster.Endpoints[node]}",
+            new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true }))));
+        return new(cluster, async caller => await clients[caller].PutAsync(new PutRequest
+        {
+            Key = ByteString.CopyFromUtf8(Any(_keys)), Value = ByteString.CopyFromUtf8(Any(Values)),
+        }));
+    }
+
+    /// <summary>Returns the objects of a cluster that serves the etcd API.</summary>
+    public async Task<ObjectStore> ObjectsAsync(IServers servers)
+    {
+        if (_objects.TryGetValue(servers, out var known)) return known;
+        var endpoints = Workspace.Endpoints(servers is LocalCluster ours ? ours.BasePort : _options.EtcdPort);
+        var objects = Open(new ObjectStore(PerCaller(() => endpoints.Split(',')).SelectMany(each => each),
+            Math.Max(_keys.Length, _callers), workspace.Interrupted));
+        await objects.FillAsync();
+        return _objects[servers] = objects;
+    }
+
+    /// <summary>Returns Kubernetes' conditional updates. Each caller has its own share of the objects.</summary>
+    public async Task<MeasuredLoad> UpdatesAsync(IServers servers, int? node)
+    {
+        var objects = await ObjectsAsync(servers);
+        return new(servers, caller => new ValueTask(objects.UpdateAsync(Nodes * caller + NodeOf(node),
+            caller + Random.Shared.Next(objects.Count / _callers) * _callers)));
+    }
+
+    public Task<ComparedStore> EtcdAsync() => _etcd ??= Task.Run(async () =>
+    {
+        var nodes = Open(ReferenceCluster.StartEtcd(workspace));
+        var clients = PerCaller(() => Open(new EtcdStore(Workspace.Endpoints(_options.EtcdPort).Split(','))));
+        await clients[0].AwaitLeaderAsync(workspace.Interrupted);
+        return await FillAsync(new(nodes, async (caller, key) => await clients[caller].GetAsync(key),
+            (caller, key, value) => clients[caller].PutAsync(key, value)));
+    });
+
+    public Task<ComparedStore> PostgresAsync() => _postgres ??= Task.Run(async () =>
+    {
+        const string Upsert = "insert into kv values ($1, $2) on conflict (key) do update set value = excluded.value";
+        var cluster = Open(PostgresCluster.Start(workspace, standbys: 2));
+        await cluster.RunAsync("create table kv (key text primary key, value text not null)");
+        var store = await FillAsync(new(cluster, GetAsync,
+            async (_, key, value) => await cluster.RunAsync(Upsert, key, value)));
+        await cluster.RunAsync("vacuum analyze kv");
+        return store;
+
+        async ValueTask GetAsync(int _, string key)
+        {
+            if (await cluster.RunAsync("select value from kv where key = $1", key) != 1)
+                throw new BenchException($"The key {key} is missing in PostgreSQL.");
+        }
+    });
+
+    public Task<ComparedStore> ValkeyAsync() => _valkey ??= Task.Run(async () =>
+    {
+        var nodes = Open(ReferenceCluster.StartValkey(workspace));
+        await (await ConnectToValkeyAsync()).PutAsync(_keys[0], Values[0], replicas: Nodes - 1);
+        var clients = PerCaller(() => Open(new ValkeyConnection(_options.ValkeyPort)));
+        return await FillAsync(new(nodes, (caller, key) => clients[caller].GetAsync(key),
+            (caller, key, value) => clients[caller].PutAsync(key, value)));
+    });
+
+    /// <summary>Stops all clusters, even if one of them fails to stop.</summary>
+    public void Dispose()
+    {
+        if (!_opened.TryPop(out var newest)) return;
+        try
+        {
+            newest.Dispose();
+        }
+        finally
+        {
+            Dispose();
+        }
+    }
+
+    private static string Any(string[] choices) => choices[Random.Shared.Next(choices.Length)];
+
+    private static int NodeOf(int? node) => node ?? Random.Shared.Next(Nodes);
+
+    private ComparedStore HttpOf(LocalCluster cluster, int? node)
+    {
+        var http = Http;
+        return new(cluster, (_, key) => http.GetAsync(cluster.Endpoints[NodeOf(node)], key), (_, key, value) =>
+            http.PutAsync(cluster.Endpoints[NodeOf(node)], key, Encoding.ASCII.GetBytes(value)));
+    }
+
+    private async Task<ValkeyConnection> ConnectToValkeyAsync()
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            try
+            {
+                return Open(new ValkeyConnection(_options.ValkeyPort));
+            }
+            catch (SocketException) when (attempt < ConnectAttemptsMax)
+            {
+                await Task.Delay(ConnectPause, workspace.Interrupted);
+            }
+        }
+    }
+
+    private async Task<ComparedStore> FillAsync(ComparedStore store)
+    {
+        await Task.WhenAll(Enumerable.Range(0, _callers).Select(async caller =>
+        {
+            for (var i = caller; i < _keys.Length; i += _callers) await store.Put(caller, _keys[i], Any(Values));
+        }));
+        return store;
+    }
+
+    private T[] PerCaller<T>(Func<T> create) => [.. Enumerable.Range(0, _callers).Select(_ => create())];
+
+    private T Open<T>(T resource) where T : IDisposable
+    {
+        _opened.Push(resource);
+        return resource;
+    }
+}

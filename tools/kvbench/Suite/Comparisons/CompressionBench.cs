@@ -1,0 +1,125 @@
+using System.Diagnostics;
+using KvStore.Bench.Data;
+using KvStore.Bench.Suite.Large;
+
+namespace KvStore.Bench.Suite.Comparisons;
+
+/// <summary>
+/// Measures what the compression of log files costs readers and writers. The callers share one SDK client, so that the
+/// network hides little of that cost. All keys lie in one range, because each log has one unfinished, plain file.
+/// </summary>
+internal sealed class CompressionBench(Workspace workspace, TargetOptions options)
+{
+    private const int RecordMebibytesMin = 16, RecordMebibytesPerGigabyte = 256, ScanMemoryMebibytes = 8192;
+    private const double CompressedShareMax = 0.9;
+    private static readonly RecordSet Documents = RecordSet.Json(RecordSet.OneRange);
+
+    private readonly SuiteOptions _options = workspace.Options;
+    private readonly int _callers = workspace.Options.Callers.Max();
+
+    /// <summary>Gets the older half of the documents, which lies in complete files, with a tiny record cache.</summary>
+    public async Task<List<TargetResult>> MeasureColdGetsAsync()
+    {
+        var keys = (int)(((long)options.Mebibytes << 20) / Documents.RecordBytes);
+        Dictionary<string, object> settings =
+            new() { ["RecordMemoryMebibytes"] = RecordMebibytesMin, ["RecordCacheMebibytes"] = 1 };
+        var earlier = _options.OtherCheckout is { } root ? new Checkout(root) : null;
+        var space = new RatioTarget(
+            $"disk space of {options.Mebibytes} MiB of JSON, against {earlier?.Name ?? "0.5.0"}", "MiB", 1.1);
+        var earlierBytes = earlier is null ? 0 : await MeasureSpaceAsync(earlier);
+
+        using var second = workspace.With(_options with { BasePort = _options.SecondPort });
+        await using var compressed = await StartAsync(workspace, settings);
+        await using var plain = await StartAsync(second, new(settings) { ["CompressLogFiles"] = false });
+        var (bytes, plainBytes) = (await FillAsync(compressed, keys), await FillAsync(plain, keys));
+        if (bytes > CompressedShareMax * plainBytes)
+            throw new BenchException("The node has not compressed its log. Raise --mebibytes to 100 or more.");
+        return
+        [
+            await RatioTarget.Cpu("an SDK get of JSON from the page cache, compressed against plain", 1.5)
+                .MeasureAsync(workspace, _callers, GetsOn(compressed), GetsOn(plain)),
+            earlier is null ? space.Without("--against")
+                : space.Of(bytes / earlierBytes, bytes / (1 << 20), earlierBytes / (1 << 20)),
+        ];
+
+        MeasuredLoad GetsOn(LargeNode node) => new(node.Cluster, _ => node.GetAsync(Random.Shared.Next(keys / 2)));
+
+        async Task<double> MeasureSpaceAsync(Checkout checkout)
+        {
+            using var home = workspace.With(_options, checkout);
+            await using var node = await StartAsync(home, settings);
+            return await FillAsync(node, keys);
+        }
+    }
+
+    /// <summary>The record cache is empty at first, and can hold all documents.</summary>
+    public async Task<TargetResult> MeasureFirstScanAsync()
+    {
+        await using var node = await StartAsync(workspace, new()
+        {
+            ["MemoryMebibytesMax"] = (int)(ScanMemoryMebibytes * Math.Max(1, options.Gigabytes)),
+            ["RecordMemoryMebibytes"] =
+                Math.Max(RecordMebibytesMin, (int)(RecordMebibytesPerGigabyte * options.Gigabytes)),
+        });
+        await FillAsync(node, Documents.CountOf(options.Gigabytes));
+        var (first, second) = (await TimeScanAsync(), await TimeScanAsync());
+        return new RatioTarget($"first scan of {options.Gigabytes} GB of compressed JSON, against the second", "s", 3)
+            .Of(first / second, first, second);
+
+        async Task<double> TimeScanAsync()
+        {
+            var clock = Stopwatch.StartNew();
+            await node.ScanAsync();
+            return clock.Elapsed.TotalSeconds;
+        }
+    }
+
+    /// <summary>
+    /// Both releases take the same number of puts in alternating rounds. The ratio is that of the sums, because only
+    /// some rounds complete a log file, which takes 335,000 puts. Compression that a node postpones beyond the end of
+    /// the run is not counted, because continued overwrites would delete those files first.
+    /// </summary>
+    public async Task<TargetResult> MeasureOverwritesAsync()
+    {
+        var other = _options.UncompressedCheckout is { } root ? new Checkout(root) : null;
+        var target = RatioTarget.Cpu(
+            $"{options.Puts:N0} SDK puts that overwrite, with background work, against {other?.Name ?? "0.4.0"}", 1.03);
+        if (other is null) return target.Without("--against-uncompressed");
+        Dictionary<string, object> settings = new() { ["BalanceNewCluster"] = false };
+        using var ours = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, settings: settings);
+        using var theirs = LocalCluster.Start(workspace, other, _options.SecondPort, settings: settings);
+        var (records, puts) = (new RecordSet(100, RecordSet.OneRange), options.Puts / options.Rounds);
+        var (ourCost, theirCost) = (0.0, 0.0);
+        for (var round = 0; round < options.Rounds; round++)
+        {
+            if (round % 2 == 0) theirCost += await PutAsync(theirs);
+            ourCost += await PutAsync(ours);
+            if (round % 2 == 1) theirCost += await PutAsync(theirs);
+        }
+        return target.Of(ourCost / theirCost, ourCost / options.Rounds, theirCost / options.Rounds);
+
+        // Returns microseconds per put.
+        async Task<double> PutAsync(LocalCluster cluster)
+        {
+            await using var client = await cluster.ConnectAsync();
+            var before = cluster.CpuTime();
+            await Parallel.ForAsync(0, puts,
+                new ParallelOptions { MaxDegreeOfParallelism = _callers, CancellationToken = workspace.Interrupted },
+                async (_, token) => await client.PutAsync(records.KeyOf(Random.Shared.Next(_options.Keys)),
+                    RandomValues.Create(records.ValueBytes), null, token));
+            await BackgroundWork.AwaitEndAsync(workspace, cluster);
+            return (cluster.CpuTime() - before).TotalMicroseconds / puts;
+        }
+    }
+
+    private static Task<LargeNode> StartAsync(Workspace home, Dictionary<string, object> settings) =>
+        LargeNode.StartAsync(home, Documents, new(settings) { ["BalanceNewCluster"] = false });
+
+    /// <returns>The disk space of the stores in bytes, once the node is idle.</returns>
+    private async Task<double> FillAsync(LargeNode node, int keys)
+    {
+        await node.FillAsync(keys);
+        await BackgroundWork.AwaitEndAsync(workspace, node.Cluster);
+        return LargeNode.DiskBytesOf(node.StoresDirectory);
+    }
+}
