@@ -84,8 +84,8 @@ internal sealed class NodeRuntime
             createMeta: meta => Factory!.CreateMissing([meta]));
         Peers.GivenUp += Membership.ReplicasAbandoned;
 
-        var pace = new CopyRateLimiter(options.CopyBytesPerSecondMax, Admission);
-        var sender = new SnapshotSender(_background, transport, time, pace, RoundTrips, random, logger)
+        Admission.CopyLimit.BytesPerSecond = options.CopyBytesPerSecondMax;
+        var sender = new SnapshotSender(_background, transport, time, Admission, RoundTrips, random, logger)
         {
             Memory = Memory,
         };
@@ -114,7 +114,7 @@ internal sealed class NodeRuntime
         Groups = new GroupExistenceCheck(Registry, Reads);
         var leases = new LeaseRegistrations(Calls, () => View.Map, Groups);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
-            Calls, pace, HandOffWaits, new HandOffCounts(), logger);
+            Calls, Admission, HandOffWaits, new HandOffCounts(), logger);
         _handOffLeaders = new HandOffScheduler(handOffs, failure);
         HandOffs = new HandOffOperations(handOffs, _handOffLeaders);
         RangeReports = new RangeReports(() => View, Calls, HandOffs);

@@ -65,6 +65,7 @@ internal sealed class ClientApi : IDisposable
             new BudgetedResponses(_budget),
             _etcd.WatchAuthentication,
             access.Calls,
+            new BulkCalls(new BulkThrottle(node.Admission, time, Task.Delay)),
             new NamedNodeCalls(node.Id, router),
             _etcd.Relay);
 

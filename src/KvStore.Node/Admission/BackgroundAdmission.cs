@@ -59,15 +59,18 @@ internal sealed class BackgroundAdmission
     private readonly Lock _lock = new();
     private readonly BaselineLatency _usual = new();
     private double _rate = BytesPerSecondMin, _growth = GrowthAtStart, _writeRate;
-    private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _windowStart;
+    private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _nextChunk, _windowStart;
 
     // Statistics of the current window.
     private long _writtenBytes, _backgroundBytes;
     private int _writes, _slowWrites;
     private TimeSpan _slowest;
 
-    /// <summary>The configured limit, which copies, moves and bulk loads obey in addition to this one.</summary>
+    /// <summary>The configured limit for copies, moves, bulk loads and the readers of backups together.</summary>
     public BackgroundRateLimit Limit { get; } = new();
+
+    /// <summary>The configured limit for copies and moves alone. It also covers all their catch-up rounds.</summary>
+    public BackgroundRateLimit CopyLimit { get; } = new();
 
     /// <summary>Records client writes that were replicated and applied together.</summary>
     /// <param name="latency">The latency of the writes, or null if all of them belong to a bulk load.</param>
@@ -106,6 +109,21 @@ internal sealed class BackgroundAdmission
         var admitted = Charge(bytes, now);
         var secondsMax = bytes / (CopyMultiple * Volatile.Read(ref _writeRate));
         return secondsMax < (admitted - now).TotalSeconds ? now + TimeSpan.FromSeconds(secondsMax) : admitted;
+    }
+
+    /// <summary>Charges a chunk of a snapshot or a moving range to the budget and to <see cref="CopyLimit"/>.</summary>
+    public void ChargeChunk(int bytes, MonotonicTime now)
+    {
+        CopyLimit.Charge(this, bytes, now);
+        var admitted = ChargeCopy(bytes, now);
+        lock (_lock) _nextChunk = admitted > now ? admitted : default;
+    }
+
+    /// <summary>Returns the time, possibly in the past, from which the node may send another such chunk.</summary>
+    public MonotonicTime NextChunkAt(MonotonicTime now)
+    {
+        var delay = CopyLimit.DelayOf(this, now);
+        lock (_lock) return delay > TimeSpan.Zero && now + delay > _nextChunk ? now + delay : _nextChunk;
     }
 
     /// <summary>

@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Node.Admission;
 
 /// <summary>
-/// The configured limit on the combined rate of a node's replica copies, range moves and bulk loads
-/// (docs/internals/decisions/admission.md). The bytes of a transfer become its debt, and the rate is divided equally
-/// among the transfers that have debts, so a large or greedy transfer cannot starve another. Thread-safe.
+/// A configured limit on the combined rate of transfers (docs/internals/decisions/admission.md). The bytes of a
+/// transfer become its debt, and the rate is divided equally among the transfers that have debts, so a large or greedy
+/// transfer cannot starve another. Any object can identify a transfer. Thread-safe.
 /// </summary>
 internal sealed class BackgroundRateLimit
 {
@@ -21,7 +21,7 @@ internal sealed class BackgroundRateLimit
     private static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<TransferShare, double> _debts = [];
+    private readonly Dictionary<object, double> _debts = [];
     private long _bytesPerSecond;
     private MonotonicTime _repaidAt;
 
@@ -32,7 +32,16 @@ internal sealed class BackgroundRateLimit
         set => Volatile.Write(ref _bytesPerSecond, value);
     }
 
-    public void Charge(TransferShare transfer, long bytes, MonotonicTime now)
+    /// <summary>The sum of all debts in bytes, as of the last charge or delay.</summary>
+    public double Debt
+    {
+        get
+        {
+            lock (_lock) return _debts.Values.Sum();
+        }
+    }
+
+    public void Charge(object transfer, long bytes, MonotonicTime now)
     {
         lock (_lock)
         {
@@ -41,7 +50,7 @@ internal sealed class BackgroundRateLimit
     }
 
     /// <summary>Returns zero if the transfer may continue, and otherwise the time until it should ask again.</summary>
-    public TimeSpan DelayOf(TransferShare transfer, MonotonicTime now)
+    public TimeSpan DelayOf(object transfer, MonotonicTime now)
     {
         lock (_lock)
         {

@@ -1,6 +1,5 @@
 using KvStore.Node.Admission;
 using KvStore.Node.Replicas;
-using KvStore.Node.Snapshots;
 using KvStore.Raft;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Placement;
@@ -26,8 +25,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     private readonly ChunkPipeline _chunks = new(source.HandOff, steps, services.Worker, services.Calls.RoundTrips);
     private readonly RedundancyGuard _guard = new(source, steps, services);
     private readonly HandOffWorker _worker = services.Worker;
-    private readonly CopyRateLimiter _pace = services.Pace;
-    private readonly TransferShare _share = services.Pace.NewShare();
+    private readonly BackgroundAdmission _admission = services.Admission;
+    private readonly TransferShare _share = new(services.Admission.Limit);
     private HandOffProgress _target = new();
     /// <summary>The index of the last step in the target's log.</summary>
     private LogIndex _targetIndex;
@@ -95,8 +94,9 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         {
             var next = _chunks.End ?? _target.Position;
             if (next.Revision > through || !_chunks.HasRoom) await TakeAnswerAsync();
-            else if (speed == CopyThrottling.Limited && !_pace.Allows(_worker.Now))
-                await _worker.DelayAsync(_pace.Next - _worker.Now);
+            else if (speed == CopyThrottling.Limited && _admission.NextChunkAt(_worker.Now) is var at
+                && at - _worker.Now is { Ticks: > 0 } wait)
+                await _worker.DelayAsync(wait);
             else if (speed == CopyThrottling.Limited && _share.Delay(_worker.Now) is { Ticks: > 0 } delay)
                 await _worker.DelayAsync(delay);
             else await SendChunkAsync(next, speed);
@@ -137,9 +137,9 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     {
         // Use small chunks only while no writer is waiting for the copy, because each chunk costs a consensus round.
         var chunk = await ReadChunkAsync(from, speed == CopyThrottling.Limited && _slowdown == 0
-            ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
+            ? _admission.PieceBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);
-        _pace.Sent(bytes, _worker.Now);
+        _admission.ChargeChunk(bytes, _worker.Now);
         _share.Charge(bytes, _worker.Now);
         _chunks.Send(chunk, bytes, TimeLimit);
     }

@@ -133,7 +133,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
     /// <exception cref="NotSupportedException">The state is too large for the follower's release.</exception>
     /// <exception cref="OutOfMemoryException">The serialized state does not fit into memory.</exception>
-    public void SendMore(ITransport transport, CopyRateLimiter pace, MonotonicTime now)
+    public void SendMore(ITransport transport, BackgroundAdmission admission, MonotonicTime now)
     {
         while (HasMoreToSend)
         {
@@ -146,9 +146,9 @@ internal sealed class OutgoingSnapshot : IDisposable
                     if (_underWay.Count == 0) LastProgress = now;
                     return;
                 }
-                if (!pace.Allows(now)) return;
-                chunk = ReadChunk(pace.ChunkBytes(ChunkBytes, now), now);
-                pace.Sent(BytesOf(chunk), now);
+                if (now < admission.NextChunkAt(now)) return;
+                chunk = ReadChunk(admission.PieceBytes(ChunkBytes, now), now);
+                admission.ChargeChunk(BytesOf(chunk), now);
                 Share.Charge(BytesOf(chunk), now);
             }
             _underWay.Enqueue((chunk, _window.Send(BytesOf(chunk)) with { IsRepeated = isRepeated }, now));

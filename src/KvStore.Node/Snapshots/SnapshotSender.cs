@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using KvStore.Node.Admission;
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
 using KvStore.Node.Memory;
@@ -49,7 +50,7 @@ internal sealed class SnapshotSender
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
     private readonly ITimeSource _time;
-    private readonly CopyRateLimiter _pace;
+    private readonly BackgroundAdmission _admission;
     private readonly RoundTrips _roundTrips;
     private readonly SeededRandom _random;
     private readonly ILogger _logger;
@@ -66,10 +67,11 @@ internal sealed class SnapshotSender
         public (GroupId, ReplicaId) Key => (Applier.Replica.Group, To);
     }
 
-    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, CopyRateLimiter pace,
-        RoundTrips roundTrips, SeededRandom random, ILogger logger)
+    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time,
+        BackgroundAdmission admission, RoundTrips roundTrips, SeededRandom random, ILogger logger)
     {
-        (_background, _transport, _time, _pace, _random, _logger) = (background, transport, time, pace, random, logger);
+        (_background, _transport, _time, _admission, _random, _logger) =
+            (background, transport, time, admission, random, logger);
         _roundTrips = roundTrips;
         background.AddTimer(Look);
     }
@@ -147,7 +149,7 @@ internal sealed class SnapshotSender
                     ranges, bytes, _time.Now)
                 {
                     FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory,
-                    Share = _pace.NewShare(),
+                    Share = new(_admission.Limit),
                 }));
     }
 
@@ -174,7 +176,7 @@ internal sealed class SnapshotSender
         found.Stream.FollowerTakesMore = acknowledgement.TakesMore;
         found.Stream.Acknowledge(acknowledgement.Number, _roundTrips.LongDistance, _time.Now);
         if (found.Stream.IsAcknowledged) End(key, SnapshotOutcome.Sent, "installed");
-        else if (!_pace.IsLimited) SendMore(key, found.Stream);
+        else if (_admission.CopyLimit.BytesPerSecond == 0) SendMore(key, found.Stream);
     }
 
     private void SendMore((GroupId, ReplicaId) key, OutgoingSnapshot stream)
@@ -182,7 +184,7 @@ internal sealed class SnapshotSender
         try
         {
             var wanted = stream.WantsMore;
-            stream.SendMore(_transport, _pace, _time.Now);
+            stream.SendMore(_transport, _admission, _time.Now);
             if (stream.WantsMore && !wanted) Continue(key, stream);
         }
         catch (SnapshotEndedException ended)
@@ -258,8 +260,8 @@ internal sealed class SnapshotSender
             else if (now - stream.LastProgress >= timeLimit && now - stream.LastSent >= timeLimit) stream.PresumeLoss();
         }
         BeginWaiting(now);
-        if (SendRoundRobin() is { } delay)
-            return delay > TimeSpan.Zero && now + delay > _pace.Next ? now + delay : _pace.Next;
+        if (SendRoundRobin() is { } delay && _admission.NextChunkAt(now) is var next)
+            return delay > TimeSpan.Zero && now + delay > next ? now + delay : next;
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
     }
 

@@ -6,6 +6,7 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Server.Session;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -163,7 +164,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
         CancellationToken cancellationToken)
     {
-        var range = Find(request.Route);
+        var (range, throttle) = (Find(request.Route), new BulkThrottle(node.Admission, time, Task.Delay));
         using var pinned =
             await node.Reads.PinRangeAsync(new RangeRoute(range.Id, range.Epoch),
                 request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
@@ -212,7 +213,13 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             Header = header, ByRevision = request.ByRevision, Kvs = { values.Select(value => ToProto(value, clock)) },
         };
 
-        Task SendAsync(ReadRangeResponse response) =>
-            responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken);
+        async Task SendAsync(ReadRangeResponse response)
+        {
+            await responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
+                .ConfigureAwait(false);
+            if (throttle.IsLimited)
+                await throttle.ObeyLimitAsync(response.CalculateSize(), BulkThrottle.PauseMax, cancellationToken)
+                    .ConfigureAwait(false);
+        }
     }
 }

@@ -240,10 +240,10 @@ public sealed record KvStoreServerOptions
         + "0 means no limit.", Min = 0)]
     public int CopyRateMebibytesMax { get; init; }
 
-    /// <summary>The combined rate limit in MiB per second for copies, moves and restores, or 0 for no limit.</summary>
-    [Setting("The maximum amount of data per second, before compression, that this node sends for replica copies and "
-        + "range moves and accepts from restores and imports, all together. 0 means no limit. Reloaded when the "
-        + "configuration file changes.", Min = 0)]
+    /// <summary>The combined rate limit in MiB per second for background transfers, or 0 for no limit.</summary>
+    [Setting("The maximum amount of data per second, before compression, that this node sends for replica copies, "
+        + "range moves and full backups and accepts from restores, imports and migrations, all together. 0 means no "
+        + "limit. Reloaded when the configuration file changes.", Min = 0)]
     public int BackgroundRateMebibytesMax { get; init; }
 
     /// <summary>The interval in seconds at which stored data is verified, or 0 to verify only on request.</summary>

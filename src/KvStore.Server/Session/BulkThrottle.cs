@@ -3,32 +3,37 @@ using KvStore.Node.Time;
 
 namespace KvStore.Server.Session;
 
-/// <summary>
-/// Delays the requests of one bulk-load stream, so that they obey both the node's adaptive background budget and its
-/// configured rate limit.
-/// </summary>
-/// <param name="admission">The budget and the limit.</param>
+/// <summary>Delays one transfer between a client and the node, such as a bulk load or a backup. Thread-safe.</summary>
+/// <param name="admission">The adaptive budget and the configured limit.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="delay">Waits for the given time on that clock.</param>
 internal sealed class BulkThrottle(BackgroundAdmission admission, ITimeSource time,
     Func<TimeSpan, CancellationToken, Task> delay)
 {
     /// <summary>
-    /// The longest pause after one request. It is half of the SDK's default timeout, so that the client does not treat
-    /// the node as unresponsive. Later requests repay the remaining debt.
+    /// The longest pause after one message. It is half of the SDK's default timeout, so that the client does not treat
+    /// the node as unresponsive.
     /// </summary>
     internal static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(5);
 
-    private readonly TransferShare _share = new(admission.Limit);
+    /// <summary>Whether a limit is configured. Without one, <see cref="ObeyLimitAsync"/> has no effect.</summary>
+    public bool IsLimited => admission.Limit.BytesPerSecond > 0;
 
-    /// <summary>Charges a request, and completes when the next one may be read.</summary>
+    /// <summary>Charges a request to the budget and the limit, and completes when the next one may be read.</summary>
     public async Task PauseAfterAsync(int bytes, CancellationToken cancellationToken)
     {
         var began = time.Now;
-        _share.Charge(bytes, began);
         var admitted = admission.Charge(bytes, began);
-        if (admitted > began) await delay(admitted - began, cancellationToken).ConfigureAwait(false);
-        while (time.Now - began < PauseMax && _share.Delay(time.Now) is { Ticks: > 0 } wait)
+        await ObeyLimitAsync(bytes, PauseMax, cancellationToken).ConfigureAwait(false);
+        if (admitted - time.Now is { Ticks: > 0 } wait) await delay(wait, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Charges only the limit. Later calls repay the debt that remains after the longest pause.</summary>
+    public async Task ObeyLimitAsync(int bytes, TimeSpan pauseMax, CancellationToken cancellationToken)
+    {
+        var began = time.Now;
+        admission.Limit.Charge(this, bytes, began);
+        while (time.Now - began < pauseMax && admission.Limit.DelayOf(this, time.Now) is { Ticks: > 0 } wait)
             await delay(wait, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -27,6 +27,51 @@ public sealed class BulkLoadTests : IAsyncLifetime
         Assert.Equal(Keys, await client.ScanAsync(KvRange.Prefix("second/")).CountAsync());
     }
 
+    [Fact]
+    public async Task The_rate_limit_covers_loads_through_a_load_balancer_migrations_and_backups()
+    {
+        const int ValueBytes = 20_000;
+        var (limit, value) = (_node.Server.Node!.Admission.Limit, new byte[ValueBytes]);
+        await using var bulk = await ConnectThroughBalancerAsync(KvTransport.Bulk);
+        await using var client = await ConnectThroughBalancerAsync(KvTransport.Session);
+        var migration = await client.Cluster.Migrations.BeginAsync("etcd", "source", baseRevision: 2);
+        var range = (await client.Cluster.MapAsync()).Ranges.First(each => each.Keyspace == "default");
+
+        Assert.False(await IsChargedAsync(() => client.LoadAsync([new("a1", value), new("a2", value)])));
+        Assert.True(await IsChargedAsync(() => bulk.LoadAsync([new("a1", value), new("a2", value)])));
+        Assert.True(await IsChargedAsync(() => bulk.PutAsync("a1", value).AsTask()));
+        Assert.True(await IsChargedAsync(() => client.Cluster.Migrations.LoadAsync(migration,
+            new(migration.Revision, Skip: 0, [new KvEntry("a", value, 2, 2, 1, default)], Through: 2))));
+        Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeAsync(range).CountAsync().AsTask()));
+        Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeUnorderedAsync(range).CountAsync().AsTask()));
+
+        // The limit is so low that the debt remains until the limit is lifted.
+        async Task<bool> IsChargedAsync(Func<Task> start)
+        {
+            Assert.Equal(0, limit.Debt);
+            limit.BytesPerSecond = 100;
+            var transfer = start();
+            await Patiently.UntilAsync(() => transfer.IsCompleted || limit.Debt > ValueBytes / 2, "the bytes are sent");
+            var isCharged = limit.Debt > ValueBytes / 2;
+            limit.BytesPerSecond = 0;
+            await transfer;
+            // Without a limit, any charge clears all debts.
+            limit.Charge(this, 0, default);
+            return isCharged;
+        }
+    }
+
+    /// <summary>The client cannot reach the advertised address, so it makes unary calls to its endpoint.</summary>
+    private Task<KvClient> ConnectThroughBalancerAsync(KvTransport transport)
+    {
+        var endpoint = _node.Endpoint.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
+        return KvClient.ConnectAsync(endpoint, new KvClientOptions
+        {
+            Transport = transport, Timeout = Patiently.Limit, ConnectTimeout = Patiently.Limit,
+            DialAddress = url => url == endpoint ? url : $"http://{_node.SpareAddress}",
+        });
+    }
+
     private static Task LoadAsync(KvClient client, string prefix) => Task.WhenAll(
         Enumerable.Range(0, Keys).Select(i => client.PutAsync($"{prefix}{i}", new byte[1024]).AsTask()));
 }

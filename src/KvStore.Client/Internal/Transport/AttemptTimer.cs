@@ -9,6 +9,8 @@ internal sealed class AttemptTimer(TimeSpan limit, TimeProvider time)
 {
     private volatile SharedTimeout? _newest;
 
+    public TimeSpan Limit => limit;
+
     /// <summary>Returns the cancellation token for an attempt that starts now.</summary>
     public CancellationToken Begin()
     {

@@ -25,9 +25,9 @@ internal sealed class NodeConnection
         Invoker = invoker;
         Kv = new Kv.KvClient(Invoker);
         Reachability = reachability;
-        ForwardingSender = new UnarySender(this, dispatcher);
-        Sender = transport == KvTransport.Unary
-            ? ForwardingSender : new SessionSender(this, dispatcher, isBulk: transport == KvTransport.Bulk);
+        var isBulk = transport == KvTransport.Bulk;
+        ForwardingSender = new UnarySender(this, dispatcher, isBulk);
+        Sender = transport == KvTransport.Unary ? ForwardingSender : new SessionSender(this, dispatcher, isBulk);
         Watches = new NodeWatchStreams(this, dispatcher);
         Probe = new NodeProbe(this, dispatcher);
     }

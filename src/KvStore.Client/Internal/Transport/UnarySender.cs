@@ -2,16 +2,21 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal.Routing;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>Sends each operation to a node in a separate unary gRPC call.</summary>
-internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher) : IOperationSender
+internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) : IOperationSender
 {
+    /// <summary>A node's rate limit delays the response to a bulk write by up to this time.</summary>
+    private static readonly TimeSpan BulkPauseMax = TimeSpan.FromSeconds(5);
+
     private readonly AttemptTimer _limit =
-        new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds), dispatcher.Time);
+        new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds) + (isBulk ? BulkPauseMax : default),
+            dispatcher.Time);
 
     public void Enqueue(Operation operation) => _ = SendAsync(operation);
 
@@ -74,10 +79,13 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     /// Returns the options of an attempt. The caller's deadline is sent to the node only if it is earlier than the
     /// attempt's timeout.
     /// </summary>
-    private CallOptions OptionsOf(Operation operation, long now) =>
-        dispatcher.MillisecondsUntil(operation.Deadline, now) is var left && left <= dispatcher.UnaryAttemptMilliseconds
-            ? new CallOptions(operation.Telemetry?.Headers, DateTime.UtcNow.AddMilliseconds(left))
-            : new CallOptions(operation.Telemetry?.Headers, cancellationToken: _limit.Begin());
+    private CallOptions OptionsOf(Operation operation, long now)
+    {
+        var (headers, left) = (operation.Telemetry?.Headers, dispatcher.MillisecondsUntil(operation.Deadline, now));
+        if (isBulk) (headers ??= []).Add(CallHeaders.Bulk, "1");
+        return left <= _limit.Limit.TotalMilliseconds ? new CallOptions(headers, DateTime.UtcNow.AddMilliseconds(left))
+            : new CallOptions(headers, cancellationToken: _limit.Begin());
+    }
 
     /// <summary>
     /// Starts the call for an operation, and returns the task of its response, which <see cref="Take"/> reads.

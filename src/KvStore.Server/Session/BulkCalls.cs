@@ -1,0 +1,40 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Protocol;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Session;
+
+/// <summary>
+/// Applies the configured background rate limit to loads that arrive as unary calls: migrations from etcd, and restores
+/// and imports through a load balancer. The node that receives a call from the client charges it once it has succeeded,
+/// and delays its response. These clients bound the bytes that they have in flight, so that slows them down. All such
+/// calls share one throttle, because a share per call would starve the node's copies.
+/// </summary>
+internal sealed class BulkCalls(BulkThrottle throttle) : PipelineStage(StageScope.Request)
+{
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next) => (method.ServiceName, method.Name) switch
+    {
+        ("kvstore.v1.Migration", "Load") => call => RunAsync(call, next),
+        ("kvstore.v1.Kv", "Load" or "Put") => call =>
+            throttle.IsLimited && call.Context.GetHttpContext().Request.Headers.ContainsKey(CallHeaders.Bulk)
+                ? RunAsync(call, next) : next(call),
+        _ => next,
+    };
+
+    private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+        where TRequest : class
+        where TResponse : class
+    {
+        var response = await next(call).ConfigureAwait(false);
+        // The response must arrive well before the call's deadline, or the client would repeat the write.
+        var half = CallTimeLimit.Left(call.Context) / 2;
+        await throttle.ObeyLimitAsync(((IMessage)call.Request!).CalculateSize(),
+            half < BulkThrottle.PauseMax ? half : BulkThrottle.PauseMax, call.Context.CancellationToken)
+            .ConfigureAwait(false);
+        return response;
+    }
+}
