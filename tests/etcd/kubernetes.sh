@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # A Kubernetes control plane stores its state in three nodes, in plain text.
-# quick: the same run
 set -euo pipefail
 . "$(dirname "$0")/support/lib.sh"
 need_kubernetes

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests backups against SeaweedFS, a real S3 store, in a separate network namespace. It covers the manual's page,
-# full-size files, a continuous backup, and requests that the store refuses.
+# full-size files, a continuous backup, a standby with TLS and users, and requests that the store refuses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
@@ -15,8 +15,9 @@ ip link set lo up
 home=$(mktemp -d)
 export HOME=$home
 cd "$home"
-trap '"$kvctl" local down --wipe >down 2>&1 || true; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
-fail() { echo "$1"; tail -n 5 err weed.log; exit 1; }
+trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $site >down 2>&1 || true; done
+  { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
+fail() { echo "$1"; tail -n 5 err ./*.log; exit 1; }
 # refused CODE WORDS ARGUMENT…
 refused() {
   local code=0
@@ -39,7 +40,7 @@ until_so() {
 
 mkdir store .aws
 echo '{"identities":[{"name":"example","credentials":[{"accessKey":"example","secretKey":"example-secret"}],"actions":["Admin"]}]}' >users.json
-weed server -dir=store -ip=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
+GOMAXPROCS=1 GOGC=400 weed server -dir=store -ip=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
   -filer.localSocket="$home/filer.sock" -s3 -s3.config=users.json -s3.localSocket="$home/s3.sock" -s3.port.iceberg=0 >weed.log 2>&1 &
 until_so store PUT backups
 until_so store PUT backups/ready -H 'Content-Type: text/plain' -d yes
@@ -50,30 +51,55 @@ printf '[default]\naws_access_key_id = example\naws_secret_access_key = example-
 printf '[default]\nendpoint_url = http://127.0.0.1:8333\n' >.aws/config
 place="s3://backups/a b+ü/c"
 head -c 32 /dev/urandom | base64 >key
-export KVCTL_ENDPOINTS=http://127.0.0.1:7101
 "$kvctl" local up --nodes 1 >up
+first=$("$kvctl" backup create "$place" --key-file key 2>err) || fail "the backup failed"
 head -c 15M /dev/urandom | base64 -w 20000 | awk '{ printf "{\"key\":\"k%04d\",\"value\":\"%s\"}\n", NR, $0 }' >lines
 "$kvctl" import <lines >out
-first=$("$kvctl" backup create "$place" --key-file key 2>err) || fail "the backup failed"
 "$kvctl" backup create "$place" --key-file key >out 2>err || fail "the second backup failed"
 [ "$place/$("$kvctl" backup prune "$place" --keep 1 2>err)" = "$first" ] || fail "$first was not pruned"
 refused 3 "there is no" backup verify "$first"
 "$kvctl" local down --wipe >down
-"$kvctl" local up --nodes 1 >up
+"$kvctl" local up --nodes 1 --secure >up
+"$kvctl" user init kvctl
 "$kvctl" restore "$place" --key-file key >out 2>err || fail "the restore failed"
 "$kvctl" export | cmp - lines || fail "what was restored is not what was saved"
 
 "$kvctl" del --prefix k >out
-"$kvctl" backup run s3://backups/running --every 1s >first 2>err & backup=$!
+export KVCTL_PASSWORD=example-password
+"$kvctl" user add app --role admin --timeout 2m --with-password <<<"$KVCTL_PASSWORD"
+"$kvctl" backup run s3://backups/running --every 1s >first 2>backup.log & backup=$!
 until_so test -s first
 "$kvctl" put late 1 >out
 moment=$(date -u -d '+1 second' +%FT%TZ)
 # The recovery window of an idle cluster advances only every two minutes, so the loop keeps writing.
 covered() { "$kvctl" put tick 1 >out && [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
 until_so covered
-kill $backup
-wait $backup || fail "the continuous backup failed"
 [ "$("$kvctl" restore s3://backups/running --at "$moment" --prefix late --as back 2>err)" = 1 ] || fail "$moment did not come back"
+
+# The standby has a CA of its own. It also trusts the primary's, so one client certificate is valid in both clusters.
+standby=(--timeout 2m --endpoints 127.0.0.1:7111 --ca standby/certs/ca.crt)
+start_standby() { "$kvctl" local up --nodes 1 --secure --directory standby --base-port 7111 >up; }
+start_standby
+"$kvctl" user init kvctl --profile standby/profile.json
+"$kvctl" local down --directory standby >down
+cat .kvstore/certs/ca.crt >>standby/certs/ca.crt
+# This application knows the addresses of both sites, and connects while only the primary is running.
+"$kvctl" watch tick --user app --timeout 2m --endpoints 127.0.0.1:7101,7111 --ca standby/certs/ca.crt \
+  >watched 2>watch.log & application=$!
+is_watching() { "$kvctl" put tick 1 >out && test -s watched; }
+until_so is_watching
+start_standby
+"$kvctl" standby run s3://backups/running "${standby[@]}" 2>follower.log & follower=$!
+both=(s3://backups/running "${standby[@]}" --primary 127.0.0.1:7101)
+"$kvctl" standby verify "${both[@]}" >out 2>err || fail "the standby differs"
+"$kvctl" put last 1 >out
+"$kvctl" standby switchover "${both[@]}" >out 2>err || fail "the switchover failed"
+wait $follower || fail "the follower failed"
+"$kvctl" put first 1 "${standby[@]}" >out
+[ "$("$kvctl" get last "${standby[@]}")" = 1 ] || fail "the successor lacks the last write"
+! wait $backup && grep -q 'has replaced this cluster' backup.log || fail "the old primary's backup has not reported the promotion"
+"$kvctl" local down >down
+! wait $application && grep -q compacted watch.log || fail "the application has not signed in to the successor"
 
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"
 refused 3 "there is no bucket 'none'" backup list s3://none/shop

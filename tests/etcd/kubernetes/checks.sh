@@ -14,6 +14,7 @@
 #   KUBE_EVENTS      the endpoints of a second store, for events only
 #   KUBE_STRICT=1    counts a skipped check as failed. Two are skipped if the store is too old for progress requests
 #   KUBE_KEEP=1      keeps the logs, as a failure does
+#   KUBE_MORE        a script with further checks, which is sourced after the others
 #   KUBE_WRITE_LOCK  a file on which kubectl holds a shared lock while it writes
 #   ETCD_CACERT, ETCD_CERT, ETCD_KEY   the certificates for https endpoints
 set -uo pipefail
@@ -351,4 +352,5 @@ check 'namespace deletion' namespace_deletion
 check 'restart of the API server' restart
 check 'compaction' compaction
 check 'no complaints in the log' no_complaints
+[[ -z ${KUBE_MORE:-} ]] || . "$KUBE_MORE"
 finish
