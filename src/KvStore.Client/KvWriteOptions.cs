@@ -50,4 +50,7 @@ public sealed record KvWriteOptions
     /// retried.
     /// </summary>
     internal bool FailsWithoutSpace { get; init; }
+
+    /// <summary>The only cluster that may receive the write, or null if a promoted standby may get it too.</summary>
+    internal string? ClusterId { get; init; }
 }

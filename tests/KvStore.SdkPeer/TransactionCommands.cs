@@ -44,6 +44,13 @@ internal sealed class TransactionCommands(Connection connection)
         return value;
     });
 
+    public Task<int> CountAttemptsAsync(string[] keys) => Client.RunAsync(async tx =>
+    {
+        foreach (var key in keys) await tx.GetAsync(key);
+        tx.Put(keys[0], "");
+        return tx.Attempt;
+    });
+
     public Task<int> CountWithPhantomAsync(string prefix, int least) => Client.RunAsync(async tx =>
     {
         var count = await tx.ScanAsync(prefix).CountAsync();

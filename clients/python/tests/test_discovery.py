@@ -50,6 +50,30 @@ def test_a_client_fails_over_to_the_nodes_that_it_has_discovered(is_listed: bool
     asyncio.run(main())
 
 
+def test_a_list_of_urls_accepts_another_cluster_and_stays_with_the_node_that_has_answered() -> None:
+    clusters, urls = ["aa", "aa"], list[str]()
+
+    async def answer(node: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        is_refused = b"KvStore-Cluster-Id: aa" in await reader.readuntil(b"\r\n\r\n") and clusters[node] != "aa"
+        start = "409 -\r\nKvStore-Other-Cluster: 1" if is_refused else "200 -"
+        head = f"HTTP/1.1 {start}\r\nKvStore-Cluster-Id: {clusters[node]}\r\nConnection: close\r\n\r\n"
+        writer.write((head + json.dumps({"count": node})).encode())
+        writer.close()
+
+    async def main() -> None:
+        async with AsyncExitStack() as stack:
+            for node in range(2):
+                server = await asyncio.start_server(partial(answer, node), "127.0.0.1", 0)
+                await stack.enter_async_context(server)
+                urls.append(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
+            kv = await stack.enter_async_context(aio.Client(urls, attempt_timeout=30))
+            await kv.count()
+            clusters[0] = "bb"
+            assert await kv.count() == 0
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("is_response_lost", [False, True])
 def test_a_client_follows_a_successor_without_repeating_an_unknown_write(is_response_lost: bool) -> None:
     cluster, deletions = "aa", list[str]()

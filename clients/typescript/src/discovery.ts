@@ -1,3 +1,4 @@
+import type { Reply } from "./connector.js";
 import type { Endpoint, Endpoints } from "./endpoints.js";
 import { KvError } from "./error.js";
 
@@ -12,28 +13,37 @@ export interface NodesJson {
 export class Discovery {
   /** The first id that a node has reported, or its successor's. Other clusters refuse requests that carry it. */
   clusterId: string | undefined;
+  /** How often another cluster has replaced the known one. */
+  takeovers = 0;
   readonly #endpoints: Endpoints;
+  readonly #spreads: boolean;
   readonly #request: (endpoint: Endpoint) => Promise<NodesJson | undefined>;
   #dueAt = 0;
 
-  constructor(endpoints: Endpoints, request: (endpoint: Endpoint) => Promise<NodesJson | undefined>) {
+  /** @param spreads If false, the client lists no nodes, and accepts any cluster at its endpoints as a successor. */
+  constructor(endpoints: Endpoints, spreads: boolean, request: (endpoint: Endpoint) => Promise<NodesJson | undefined>) {
     this.#endpoints = endpoints;
+    this.#spreads = spreads;
     this.#request = request;
   }
 
   /** Asks a node that has just answered, unless the list is recent. No call waits for the result. */
   refreshIfDue(source: Endpoint, warn: (message: string) => void): void {
-    if (performance.now() < this.#dueAt) return;
+    if (!this.#spreads || performance.now() < this.#dueAt) return;
     this.#dueAt = performance.now() + intervalMs;
     this.#refresh(source).catch((error: unknown) =>
       warn(`The list of nodes from ${source.url} is not valid. ${String(error)}`));
   }
 
-  /** Adopts the id of a promoted standby, unless another request has already replaced the refused id. */
-  follow(refused: string | undefined, successor: string, warn: (message: string) => void): void {
-    if (this.clusterId !== refused) return;
-    warn(`Cluster ${successor} has taken over from cluster ${refused}.`);
-    this.clusterId = successor;
+  /** Adopts the id of the answering cluster, unless another request has already replaced the id that was sent. */
+  observe(sent: string | undefined, reply: Reply, warn: (message: string) => void): void {
+    const mayAdopt = sent ? !this.#spreads : reply.status < 300 || reply.status === 404;
+    const answering = reply.header(mayAdopt ? "kvstore-cluster-id" : "kvstore-successor");
+    if (!answering || this.clusterId !== sent) return;
+    this.clusterId = answering;
+    if (!sent) return;
+    warn(`Cluster ${answering} has taken over from cluster ${sent}.`);
+    this.takeovers++;
     this.#endpoints.learn([]);
     this.#dueAt = 0;
   }

@@ -55,10 +55,10 @@ export function certificateRefusal(cause: KvError): KvError {
   return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail, outcomeUnknown: cause.outcomeUnknown }, { cause });
 }
 
-/** A standby does not know the idempotency keys of its predecessor, so a retry could apply the write again. */
+/** A standby knows neither the idempotency keys of its predecessor, nor the revisions that a transaction read. */
 export function successorError(): KvError {
   const detail = "A standby cluster has taken over while the write was in progress. Check whether it has taken effect.";
-  return new KvError({ code: "FAILED_PRECONDITION", reason: "OTHER_CLUSTER", detail, outcomeUnknown: true });
+  return new KvError({ code: "FAILED_PRECONDITION", reason: "OTHER_CLUSTER", detail });
 }
 
 /** Returns the reason of an abort. A `KvError`, such as that of a lost lock, must not deny a write that was sent. */

@@ -40,10 +40,10 @@ export class Transaction {
     const path = `${transport.keyspace}/transactions`;
     const check = { operation: "transaction", method: "POST", path, signal: commit.signal };
     const headers = { Prefer: "return=minimal" };
-    const succeeds = async (call: Call): Promise<boolean> =>
-      (await transport.json<{ succeeded: boolean }>(call)).succeeded;
     for (let conflicts = 0; ; conflicts++) {
       const attempt = new Transaction(transport, commit.signal);
+      const { takeovers } = transport;
+      const succeeds = (call: Call) => conditionsHold(transport, { ...call, takeovers });
       const [outcome] = await Promise.allSettled([(async () => body(attempt))()]);
       attempt.#isFinished = true;
       const reads = { if: attempt.#conditions };
@@ -195,6 +195,17 @@ function copyUpdate(update: Update): Update {
   if ("append" in update) return { ...update, append: copyPut(update.append) };
   if ("numberedPut" in update) return { ...update, numberedPut: copyPut(update.numberedPut) };
   return "mergePatch" in update || "jsonPatch" in update ? parseJson(stringifyJson(update)) as Update : update;
+}
+
+/** Sends a transaction. Its conditions do not hold if a standby has taken over, whose revisions are its own. */
+async function conditionsHold(transport: Transport, call: Call): Promise<boolean> {
+  try {
+    return (await transport.json<{ succeeded: boolean }>(call)).succeeded;
+  } catch (error) {
+    const isUnapplied = error instanceof KvError && !(call.isWrite && error.outcomeUnknown);
+    if (isUnapplied && call.takeovers !== transport.takeovers) return false;
+    throw error;
+  }
 }
 
 function isIndexRefusal(error: unknown): boolean {

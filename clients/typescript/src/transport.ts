@@ -36,7 +36,7 @@ export class Transport {
   readonly #options: ClientOptions;
   readonly #connector: Connector;
   readonly #signIn: SignIn | undefined;
-  readonly #discovery: Discovery | undefined;
+  readonly #discovery: Discovery;
   readonly #closed = new AbortController();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
   readonly #idleKeys: { key: string; sequence: number }[] = [];
@@ -53,10 +53,8 @@ export class Transport {
     const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
     this.#connector = http && https ? new NodeConnector(http, https, options) : new FetchConnector(options);
     // An application's fetch can be a mock or a proxy, which expects only the given endpoints.
-    if (http && options.spread !== false) {
-      this.#discovery = new Discovery(this.endpoints,
-        endpoint => this.json<NodesJson | undefined>({ method: "GET", path: "nodes", endpoint }));
-    }
+    this.#discovery = new Discovery(this.endpoints, !!http && options.spread !== false,
+      endpoint => this.json<NodesJson | undefined>({ method: "GET", path: "nodes", endpoint }));
     // A busy node hashes passwords slowly, and a second attempt would add to its load.
     const signIn = { method: "POST", path: "tokens", attemptTimeoutMs: Math.max(timeoutMs / 2, attemptTimeoutMs) };
     const source = tokenSource(options, body => this.json({ ...signIn, body }));
@@ -66,6 +64,11 @@ export class Transport {
   /** Aborted when the client is closed. */
   get closed(): AbortSignal {
     return this.#closed.signal;
+  }
+
+  /** How often another cluster has replaced the client's cluster. */
+  get takeovers(): number {
+    return this.#discovery.takeovers;
   }
 
   /** Logs a line. It never throws, because background work calls it. */
@@ -127,6 +130,7 @@ export class Transport {
     let refusal: KvError | undefined;
     let distrust: KvError | undefined;
     let closedHandshakes = 0;
+    let takeovers = call.takeovers ?? this.takeovers;
     for (let failures = 0; ; failures++) {
       let endpoint: Endpoint | undefined;
       let token: string | undefined;
@@ -138,13 +142,13 @@ export class Transport {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
-        const clusterId = this.#discovery?.clusterId;
-        if (mayHaveApplied && call.isWrite && (request.headers[clusterIdHeader] ?? clusterId) !== clusterId)
+        if (takeovers !== this.takeovers && (call.takeovers !== undefined || mayHaveApplied && call.isWrite))
           throw successorError();
+        takeovers = this.takeovers;
         endpoint = request.endpoint = call.endpoint ?? this.endpoints.current;
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
-        if (clusterId) request.headers[clusterIdHeader] = clusterId;
+        if (this.#discovery.clusterId) request.headers[clusterIdHeader] = this.#discovery.clusterId;
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
         return await this.#attempt(call, request, limitMs, read);
       } catch (error) {
@@ -168,7 +172,8 @@ export class Transport {
         if (endpoint && error.code === "UNTRUSTED_CERTIFICATE") distrust = error;
         else if (!error.isTransient && !awaitsNewToken(error)) throw error;
         if (error.status !== undefined) refusal = error;
-        if (endpoint && error.status !== 401) this.endpoints.failOver(endpoint, causeToLog(error));
+        if (endpoint && error.status !== 401 && takeovers === this.takeovers)
+          this.endpoints.failOver(endpoint, causeToLog(error));
         // Retries cannot repair a certificate. They are useful only while another node is trusted and answers.
         if (distrust && !refusal && failures + 1 >= this.endpoints.count)
           throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
@@ -200,12 +205,11 @@ export class Transport {
         finish();
         try {
           const error = reply.status >= 300 ? replyError(reply, mayWrite) : undefined;
-          const successor = error && reply.header("kvstore-successor");
-          if (successor) this.#discovery?.follow(request.headers[clusterIdHeader], successor, this.warn);
+          this.#discovery.observe(request.headers[clusterIdHeader], reply, this.warn);
           if (!error?.isTransient) this.endpoints.markWorking(endpoint);
           if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
           else return reject(error);
-          this.#discovery?.refreshIfDue(endpoint, this.warn);
+          this.#discovery.refreshIfDue(endpoint, this.warn);
         } catch (cause) {
           fail(cause);
         }

@@ -31,6 +31,8 @@ export interface Call {
   attemptTimeoutMs?: number;
   /** The only node to ask. The call then has a single attempt. */
   endpoint?: Endpoint;
+  /** For a call that is valid in only one cluster, the value of `Transport.takeovers` in that cluster. */
+  takeovers?: number;
   signal?: AbortSignal;
 }
 

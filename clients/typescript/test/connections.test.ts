@@ -53,6 +53,14 @@ test("a client leaves an address that another cluster has taken over", async () 
   expect(await kv.count()).toBe(1);
 });
 
+test("a list of URLs accepts another cluster, and stays with the node that has answered", async () => {
+  const [first, second] = await Promise.all([1, 2].map(FakeNode.start));
+  const kv = new Client([first.address, second.address], options);
+  await kv.count();
+  first.clusterId = "bb";
+  expect([await kv.count(), second.requests.length]).toEqual([1, 0]);
+});
+
 test("a client leaves a read-only cluster, and follows its successor", async () => {
   const [given, other] = await Promise.all([1, 2].map(FakeNode.start));
   const kv = await discover(given, other);

@@ -106,6 +106,14 @@ function dataCommands(client: () => Client) {
       if (value < until) await client().increment(key);
       return value;
     }),
+    count_attempts: (keys: [string, ...string[]]) => {
+      let attempts = 0;
+      return client().transaction(async tx => {
+        for (const key of keys) await tx.get(key);
+        tx.put(keys[0], "");
+        return ++attempts;
+      });
+    },
     count_with_phantom: (prefix: string, least: number) => client().transaction(async tx => {
       const { length } = await tx.scan({ prefix });
       if (length === 0) await client().put(`${prefix}phantom`, "");

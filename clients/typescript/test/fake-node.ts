@@ -28,6 +28,7 @@ export class FakeNode {
         .end(JSON.stringify({ status: 409, code: "FAILED_PRECONDITION", ...problem }));
       node.requests.push(request);
       if (node.isDown) return request.socket.destroy();
+      response.setHeader("KvStore-Cluster-Id", node.clusterId);
       if ((request.headers["kvstore-cluster-id"] ?? node.clusterId) !== node.clusterId) {
         const detail = "this node belongs to another cluster, not the one that the request names";
         if (request.headers["kvstore-cluster-id"] === node.predecessor)

@@ -335,6 +335,11 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
+        if (operation.ClusterId is { Length: > 0 } required && required != Topology.Current.ClusterId)
+        {
+            Fail(operation, new Failure(ErrorCode.SessionExpired, "a standby cluster has taken over"));
+            return;
+        }
         operation.Telemetry?.Attempt(place.Connection.Address);
         if (place.Connection.BackoffFailure is { } failure)
         {

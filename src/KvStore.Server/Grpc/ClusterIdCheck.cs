@@ -7,7 +7,10 @@ using KvStore.Server.Routes;
 
 namespace KvStore.Server.Grpc;
 
-/// <summary>Refuses requests that carry the id of another cluster. Requests without an id are served.</summary>
+/// <summary>
+/// Refuses requests that carry the id of another cluster. Requests without an id are served. The HTTP API returns the
+/// id to each request that lacks it, so that a client learns it without a call of its own.
+/// </summary>
 internal sealed class ClusterIdCheck(string clusterId, Func<IEnumerable<string>?> predecessors)
     : PipelineStage(StageScope.Request)
 {
@@ -21,7 +24,9 @@ internal sealed class ClusterIdCheck(string clusterId, Func<IEnumerable<string>?
     private void Check(ApiMethod method, ServerCallContext context)
     {
         var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
-        if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return;
+        if (wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return;
+        if (method.IsRoute) context.GetHttpContext().Response.Headers[CallHeaders.ClusterId] = clusterId;
+        if (wanted.Length == 0) return;
         // For a forwarded call, report Unavailable instead of a cluster id mismatch. The forwarding node reached the
         // wrong cluster, but the client itself is connected to the correct one.
         if (Router.IsForwarded(context))

@@ -99,6 +99,12 @@ class Proxy:
             self._listeners[node] = socket.create_server(reservation.getsockname(), reuse_port=True)
             _spawn(self._accept, node, self._listeners[node])
 
+    def lead_to(self, ports: list[int]) -> None:
+        """Cuts all connections, and leads new ones to the nodes of another cluster."""
+        self.take_down()
+        self._ports = ports
+        self.restore()
+
     def close(self) -> None:
         self.take_down()
         for reservation in self._reservations:

@@ -15,7 +15,7 @@ class Lane(Enum):
     WAITING = 100
     """The scenario mostly waits for a TTL or a timeout."""
     SECURE = 1
-    """The scenario has the secure cluster to itself."""
+    """The scenario has the secure cluster, or the ports of `Sites`, to itself."""
 
 
 @dataclass(frozen=True)

@@ -21,7 +21,7 @@ class Stage:
         self.name = uuid.uuid4().hex
         """A prefix of keys and names that no other run uses."""
         self._rival = rival
-        self._cleanup = cleanup
+        self.cleanup = cleanup
         self._clients: list[Client] = []
 
     @cached_property
@@ -36,8 +36,11 @@ class Stage:
 
     @cached_property
     def proxy(self) -> Proxy:
-        proxy = Proxy(PLAIN.ports)
-        self._cleanup.callback(proxy.close)
+        return self.proxy_to(PLAIN.ports)
+
+    def proxy_to(self, ports: list[int]) -> Proxy:
+        proxy = Proxy(ports)
+        self.cleanup.callback(proxy.close)
         return proxy
 
     def new_client(self, driver: Driver | None = None) -> Client:
@@ -65,7 +68,7 @@ class Stage:
     def start_own_driver(self) -> Driver:
         """Starts a process of the flavour under test, which the scenario may pause."""
         driver = Driver(self.drivers[0].flavour, self.drivers[0].python_sdk)
-        self._cleanup.callback(driver.close)
+        self.cleanup.callback(driver.close)
         return driver
 
     def disconnect(self, *, wait: bool) -> None:

@@ -1,3 +1,4 @@
+import itertools
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -151,6 +152,17 @@ class DataCommands(Connection):
             if value < until:
                 await self.increment(key)
             return value
+
+        return await self.transact(body)
+
+    async def count_attempts(self, keys: list[str]) -> Any:
+        attempts = itertools.count(1)
+
+        async def body(tx: Any) -> int:
+            for key in keys:
+                await done(tx.get(key))
+            tx.put(keys[0], "")
+            return next(attempts)
 
         return await self.transact(body)
 

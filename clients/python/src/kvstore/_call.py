@@ -34,6 +34,8 @@ class Call:
     """The call is not retried once this returns false."""
     endpoint: Endpoint | None = None
     """The node that receives the call's only attempt, instead of the current one."""
+    takeovers: int | None = None
+    """For a call that is valid in only one cluster, the value of `Transport.takeovers` in that cluster."""
 
     def head(self, endpoint: Endpoint, token: str | None, body: bytes) -> bytes:
         """Returns the request line and the headers."""

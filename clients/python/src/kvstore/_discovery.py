@@ -16,10 +16,14 @@ _INTERVAL = 60
 class Discovery:
     """Learns the cluster's id and its nodes. It has no timer, because only a client that is in use needs them."""
 
-    def __init__(self, send: Callable[[Call], Awaitable[Response]]) -> None:
+    def __init__(self, send: Callable[[Call], Awaitable[Response]], spreads: bool) -> None:
         self.cluster_id: str | None = None
         """The first id that a node has reported, or its successor's. Other clusters refuse requests that carry it."""
+        self.takeovers = 0
+        """How often another cluster has replaced the known one."""
         self._send = send
+        self._spreads = spreads
+        """A client that does not spread accepts any cluster at its endpoints as a successor."""
 
     def refresh_if_due(self, process: ProcessState, source: Endpoint) -> None:
         """Asks a node that has just answered. No call waits for the result."""
@@ -28,13 +32,19 @@ class Discovery:
             process.discovery_due_at = _clock.after(_INTERVAL)
             process.runtime.cancel_discovery = process.runtime.start(self._refresh(process, source))
 
-    def follow(self, process: ProcessState, refused: str | None, successor: str) -> None:
-        """Adopts the id of a promoted standby, unless another request has already replaced the refused id."""
-        if self.cluster_id == refused:
-            log.warning("Cluster %s has taken over from cluster %s.", successor, refused)
-            self.cluster_id = successor
+    def observe(self, process: ProcessState, sent: str | None, response: Response) -> None:
+        """Adopts the id of the answering cluster, unless another request has already replaced the id that was sent."""
+        may_adopt = not self._spreads if sent else response.status < 300 or response.status == 404
+        answering = response.headers.get(b"kvstore-cluster-id" if may_adopt else b"kvstore-successor")
+        if not answering or self.cluster_id != sent:
+            return
+        # Other threads must never see the new id with the old count.
+        self.takeovers += bool(sent)
+        self.cluster_id = answering.decode()
+        if sent:
+            log.warning("Cluster %s has taken over from cluster %s.", self.cluster_id, sent)
             process.learn([])
-            process.discovery_due_at = -math.inf
+            process.discovery_due_at = -math.inf if self._spreads else math.inf
 
     async def _refresh(self, process: ProcessState, source: Endpoint) -> None:
         known = {endpoint.url: endpoint for endpoint in process.endpoints}

@@ -28,9 +28,9 @@ def network_error(endpoint: Endpoint, cause: OSError, *, outcome_unknown: bool =
 
 
 def successor_error() -> KvError:
-    """A standby does not know the idempotency keys of its predecessor, so a retry could apply the write again."""
+    """A standby knows neither the idempotency keys of its predecessor, nor the revisions that a transaction read."""
     detail = "A standby cluster has taken over while the write was in progress. Check whether it has taken effect."
-    error = KvError("FAILED_PRECONDITION", detail, outcome_unknown=True)
+    error = KvError("FAILED_PRECONDITION", detail)
     error.reason = "OTHER_CLUSTER"
     return error
 

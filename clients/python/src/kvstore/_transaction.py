@@ -159,11 +159,12 @@ async def run_transaction(
     while True:
         attempt = Transaction(transport)
         check = Call("transaction", "POST", f"{transport.keyspace}/transactions", {"if": attempt._conditions})
+        check.takeovers = transport.takeovers
         try:
             result = await _run_attempt(attempt, body)
         except Exception:
             # The reads are no snapshot, so the error counts only if the function has seen a consistent state.
-            if not attempt._conditions or (await transport.json(check))["succeeded"]:
+            if not attempt._conditions or await _succeeds(transport, check):
                 raise
         else:
             writes = [transport.prefix.add_to(write) for write in [*attempt._writes.values(), *attempt._jobs]]
@@ -172,6 +173,7 @@ async def run_transaction(
                 return result
             commit = members | {"if": attempt._conditions, "then": writes}
             call = Call("transaction", "POST", path, commit, headers={"Prefer": "return=minimal"}, is_write=True)
+            call.takeovers = check.takeovers
             if await _commit(transport, call, check if attempt._conditions else None):
                 return result
         conflicts += 1
@@ -191,12 +193,22 @@ async def run_transaction(
 async def _commit(transport: Transport, call: Call, check: Call | None) -> bool:
     """Returns false after a conflict. An index's refusal is one too if the reads that led to the write are stale."""
     try:
-        return bool((await transport.json(call))["succeeded"])
+        return await _succeeds(transport, call)
     except KvError as error:
         is_refused = error.reason in ("UNIQUE_VIOLATION", "NOT_INDEXABLE")
-        if check and is_refused and not (await transport.json(check))["succeeded"]:
+        if check and is_refused and not await _succeeds(transport, check):
             return False
         raise
+
+
+async def _succeeds(transport: Transport, call: Call) -> bool:
+    """Returns whether the conditions hold. They do not if a standby has taken over, whose revisions are its own."""
+    try:
+        return bool((await transport.json(call))["succeeded"])
+    except KvError as error:
+        if call.takeovers == transport.takeovers or (call.is_write and error.outcome_unknown):
+            raise
+        return False
 
 
 async def _run_attempt(attempt: Transaction, body: Callable[[Transaction], Awaitable[T]]) -> T:

@@ -48,7 +48,7 @@ class Transport:
         self.is_closed = False
         self._has_connected = False
         """Whether any request has received a response, which shows that the client certificate is accepted."""
-        self._discovery = Discovery(lambda call: self._retry(call, settings.attempt_timeout, None))
+        self._discovery = Discovery(lambda call: self._retry(call, settings.attempt_timeout, None), settings.spread)
         self._tracer = tracer
         self._token: str | None = None
         self._token_source = TokenSource(settings.token) if settings.token else None
@@ -66,6 +66,11 @@ class Transport:
     @property
     def runtime(self) -> Runtime:
         return self.process.runtime
+
+    @property
+    def takeovers(self) -> int:
+        """How often another cluster has replaced the client's cluster."""
+        return self._discovery.takeovers
 
     @property
     def _current_token(self) -> str | None:
@@ -119,6 +124,7 @@ class Transport:
         process, deadline = self.process, _clock.after(call.wait + timeout)
         may_have_applied = has_new_token = has_answer = False
         failures, refusals, patience = 0, 0, 1
+        takeovers = self.takeovers if call.takeovers is None else call.takeovers
         while True:
             endpoint = token = None
             try:
@@ -128,9 +134,11 @@ class Transport:
                 if may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
                 if cluster_id := self._discovery.cluster_id:
-                    if may_have_applied and call.is_write and call.headers.get(_CLUSTER_ID, cluster_id) != cluster_id:
-                        raise successor_error()
                     call.headers[_CLUSTER_ID] = cluster_id
+                if takeovers != self.takeovers:
+                    if call.takeovers is not None or (may_have_applied and call.is_write):
+                        raise successor_error()
+                    takeovers = self.takeovers
                 endpoint = call.endpoint or process.endpoint
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
@@ -161,7 +169,7 @@ class Transport:
                 # One node can have a bad certificate, but waiting does not help if no other node answers either.
                 if error.code == UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
                     raise
-                if endpoint and error.status != 401:
+                if endpoint and error.status != 401 and takeovers == self.takeovers:
                     process.fail_over(endpoint, error)
                 if error.code == "DEADLINE_EXCEEDED":
                     patience *= 2
@@ -186,6 +194,7 @@ class Transport:
             await response.connection.send(request, deadline)
             await response.read_head(deadline)
             self._has_connected = True
+            self._discovery.observe(self.process, call.headers.get(_CLUSTER_ID), response)
             # A missing key has the status 404.
             if (response.status < 300 or response.status == 404) and call.path != "tokens" and not self.is_closed:
                 self._discovery.refresh_if_due(self.process, endpoint)
@@ -206,9 +215,7 @@ class Transport:
                 response.close()
         if response.status >= 300:
             error = response_error(response, may_write=may_write)
-            if successor := response.headers.get(b"kvstore-successor"):
-                self._discovery.follow(self.process, call.headers.get(_CLUSTER_ID), successor.decode())
-            elif error.reason in ("STANDBY", "OTHER_CLUSTER"):
+            if error.reason in ("STANDBY", "OTHER_CLUSTER"):
                 # A new connection to the same address can reach the cluster that takes writes now.
                 self.runtime.pool.discard(endpoint)
             if error.reason == "STANDBY":

@@ -59,6 +59,8 @@ internal sealed class Operation
     /// <summary>The name of the fence's lock in UTF-8, or null if the write has no fence.</summary>
     public byte[]? FenceLock;
     public ulong FenceToken;
+    /// <inheritdoc cref="KvWriteOptions.ClusterId"/>
+    public string? ClusterId;
     public KvConsistency Consistency;
     public uint MaxStalenessMilliseconds;
     public ulong AtRevision;
@@ -303,6 +305,7 @@ internal sealed class Operation
         FailsWithoutSpace = false;
         FenceLock = null;
         FenceToken = 0;
+        ClusterId = null;
         Consistency = KvConsistency.Linearizable;
         MaxStalenessMilliseconds = 0;
         AtRevision = 0;

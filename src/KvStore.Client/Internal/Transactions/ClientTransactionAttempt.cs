@@ -57,7 +57,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         Reads.Footprint.Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
 
     /// <summary>The attempt's reads. Other classes may access them only after <see cref="Close"/>.</summary>
-    public ReadSet Reads { get; } = new();
+    public ReadSet Reads { get; } = new(run.Keyspace.Client.Dispatcher.Topology.Current.ClusterId);
 
     /// <summary>The attempt's buffered writes. Other classes may access them only after <see cref="Close"/>.</summary>
     public WriteBuffer Writes { get; } = new();

@@ -16,7 +16,7 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
     public static bool Reserves(int attempt) => attempt > ConflictsBeforeReservation;
 
     /// <summary>Applies the writes if the reads are still valid. Without writes, it only validates.</summary>
-    /// <returns>False if there was a conflict.</returns>
+    /// <returns>False if there was a conflict, or if a standby has taken over since the reads.</returns>
     public async Task<bool> CommitAsync(ReadSet reads, WriteBuffer? writes, KvFence? fence, ByteString reservation,
         LeaderTurn? turn = null)
     {
@@ -28,8 +28,16 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
             .Then(writes?.ToOperations(keyspace.Limits) ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
         if (transaction.IsEmpty) return true;
-        var commit = new KvWriteOptions { Timeout = timeout, Fence = fence };
-        return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;
+        var commit = new KvWriteOptions { Timeout = timeout, Fence = fence, ClusterId = reads.ClusterId };
+        try
+        {
+            return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;
+        }
+        catch (KvException e)
+            when (!e.OutcomeUnknown && reads.ClusterId != keyspace.Client.Dispatcher.Topology.Current.ClusterId)
+        {
+            return false;
+        }
     }
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace KvStore.Client.Internal.Transactions;
 /// ran entirely at its commit. A key is validated by the revision of its last write, which works even after compaction.
 /// An interval is validated by <c>unchanged_since</c>, the only condition that also detects deleted keys.
 /// </remarks>
-internal sealed class ReadSet
+internal sealed class ReadSet(string clusterId)
 {
     private readonly Dictionary<KvBytes, KvEntry?> _keys = [];
     private readonly List<ScannedInterval> _intervals = [];
@@ -17,6 +17,11 @@ internal sealed class ReadSet
     /// <summary>The prefixes whose indexes were queried, and the conditions that the nodes returned for them.</summary>
     private readonly HashSet<KvRange> _queried = [];
     private readonly HashSet<Compare> _queryConditions = [];
+
+    /// <summary>
+    /// The cluster that was read. Its successor cannot validate the reads, because it has revisions of its own.
+    /// </summary>
+    public string ClusterId => clusterId;
 
     /// <summary>The single keys that the attempt has read.</summary>
     public IEnumerable<KvBytes> Keys => _keys.Keys;
@@ -72,8 +77,8 @@ internal sealed class ReadSet
         return bytes + other._queryConditions.Where(_queryConditions.Add).Sum(each => (long)each.CalculateSize());
     }
 
-    /// <summary>Whether the two sets have read different states of a key.</summary>
-    public bool Contradicts(ReadSet other) => _keys.Any(
+    /// <summary>Whether the two sets have read different clusters, or different states of a key.</summary>
+    public bool Contradicts(ReadSet other) => clusterId != other.ClusterId || _keys.Any(
         read => other._keys.TryGetValue(read.Key, out var entry) && RevisionOf(entry) != RevisionOf(read.Value));
 
     /// <summary>Whether the writes change anything that was read.</summary>

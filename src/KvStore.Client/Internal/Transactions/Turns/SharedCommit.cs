@@ -37,7 +37,7 @@ internal sealed class SharedCommit(Turn first)
     /// </summary>
     public HashSet<Turn>? Covered { get; init; }
 
-    public ReadSet Reads { get; } = new();
+    public ReadSet Reads { get; } = new(first.Run.Keyspace.Client.Dispatcher.Topology.Current.ClusterId);
 
     public WriteBuffer Writes { get; } = new();
 

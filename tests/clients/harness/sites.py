@@ -1,0 +1,41 @@
+import os
+import subprocess
+import tempfile
+from contextlib import ExitStack
+
+from .cluster import PLAIN
+from .waiting import TIME_LIMIT
+
+PRIMARY_PORT, STANDBY_PORT = PLAIN.base_port + 3, PLAIN.base_port + 4
+
+
+class Sites:
+    """A primary and its standby, with one node each. Their ports are fixed, so they need `Lane.SECURE`."""
+
+    def __init__(self, cleanup: ExitStack) -> None:
+        self._cleanup = cleanup
+        self._directory = cleanup.enter_context(tempfile.TemporaryDirectory())
+        for port in (PRIMARY_PORT, STANDBY_PORT):
+            cleanup.callback(self._run, "local", "down", "--wipe", "--directory", port)
+            up = ["local", "up", "--nodes", 1, "--base-port", port, "--directory", port]
+            # On a busy machine, a node can need longer than the command waits. Repeating it continues the wait.
+            if self._start(*up).wait():
+                self._run(*up)
+        self._start("backup", "run", "backup", "--every", "200ms", "--endpoints", f"127.0.0.1:{PRIMARY_PORT}")
+        self._start("standby", "run", "backup", "--endpoints", f"127.0.0.1:{STANDBY_PORT}")
+
+    def switch_over(self) -> None:
+        both = ["--primary", f"127.0.0.1:{PRIMARY_PORT}", "--endpoints", f"127.0.0.1:{STANDBY_PORT}"]
+        # The comparison waits until the standby has loaded the backup.
+        self._run("standby", "verify", "backup", *both)
+        self._run("standby", "switchover", "backup", *both)
+
+    def _start(self, *words: object) -> subprocess.Popen[bytes]:
+        command = [os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *map(str, words)]
+        process = self._cleanup.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, cwd=self._directory))
+        self._cleanup.callback(process.kill)
+        return process
+
+    def _run(self, *words: object) -> None:
+        if code := self._start(*words).wait():
+            raise RuntimeError(f"kvctl {words} has exited with code {code}.")

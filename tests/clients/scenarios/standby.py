@@ -1,0 +1,82 @@
+from collections.abc import Iterator
+
+from harness.drivers import ClientError, Driver, error_of
+from harness.proxy import Proxy
+from harness.requests import read_of, write_of
+from harness.scenario import Lane, scenario
+from harness.sites import PRIMARY_PORT, STANDBY_PORT, Sites
+from harness.stage import Stage
+from harness.waiting import growing, wait_until
+
+from .leases import held
+
+Steps = Iterator[None]
+"""A check that yields once, for the time in which the standby is promoted and the proxy is pointed at it."""
+
+
+def watches_and_locks_are_lost(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:
+    kv, lock = stage.connect_string(proxy.endpoints, driver=driver), f"{key}/lock"
+    kv.put(key, "before")
+    kv.watch(key)
+    fence = next(filter(None, (held(kv.start("lock", lock, ttl=ttl)) for ttl in growing(9))))
+    yield
+    assert kv.get(key) == "before"
+    assert error_of(kv.next_change, key).code == "COMPACTED"
+    wait_until(lambda: kv.lost(lock))
+    successor = stage.connect(proxy.endpoints, driver)
+    assert successor.lock(lock, wait=0)["token"] > fence["token"]
+    assert error_of(kv.put, key, "", fence=fence).code == "FENCED"
+    successor.watch(key)
+    kv.put(key, "after")
+    assert successor.next_change(key) == ["put", key, "after", "before"]
+
+
+def a_write_is_not_repeated(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:
+    kv = stage.connect(proxy.endpoints, driver)
+    kv.put(key[:-1], "")
+    write = proxy.intercept(write_of(key))
+    running = kv.start("increment", key)
+    write.wait()
+    yield
+    write.lose()
+    try:
+        # If the client has given up the connection early, the primary has answered its retry.
+        assert running.result() == 1
+    except ClientError as error:
+        if not error.outcome_unknown:
+            raise
+    assert [kv.get(key), kv.increment(key)] == ["1", 2]
+
+
+def a_transaction_runs_again(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:
+    """Both keys are missing in both clusters, so the successor would accept the revisions that were read."""
+    kv, keys = stage.connect(proxy.endpoints, driver), [key, f"{key}/second"]
+    kv.get(key)
+    first = proxy.intercept(read_of(key))
+    running = kv.start("count_attempts", keys)
+    first.wait()
+    second = proxy.intercept(read_of(keys[1]))
+    first.deliver()
+    second.wait()
+    proxy.freeze()
+    yield
+    second.lose()
+    assert running.result() == 2
+
+
+@scenario(Lane.SECURE, together=True)
+def applications_follow_a_promoted_standby(stage: Stage) -> None:
+    sites = Sites(stage.cleanup)
+    runs = [
+        (check(stage, driver, proxy, f"{check.__name__}/{driver.flavour}"), proxy)
+        for check in (a_write_is_not_repeated, a_transaction_runs_again, watches_and_locks_are_lost)
+        for driver in stage.drivers
+        for proxy in [stage.proxy_to([PRIMARY_PORT])]
+    ]
+    for steps, _ in runs:
+        next(steps)
+    sites.switch_over()
+    for _, proxy in runs:
+        proxy.lead_to([STANDBY_PORT])
+    for steps, _ in runs:
+        next(steps, None)
