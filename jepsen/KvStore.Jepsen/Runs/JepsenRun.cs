@@ -91,7 +91,7 @@ internal sealed class JepsenRun
     {
         try
         {
-            var site = new WorkloadContext(control, _recorder, _options.Directory, cluster, _faults);
+            var site = new WorkloadContext(control, _recorder, _options.Directory, cluster, _faults, _options.Seed);
             await _workload.PrepareAsync(site, cancellationToken);
             var problem = await RunLoadWithFaultsAsync(cluster, leaders, control, actors, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();

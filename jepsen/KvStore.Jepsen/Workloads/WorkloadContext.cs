@@ -9,8 +9,9 @@ namespace KvStore.Jepsen.Workloads;
 /// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
 /// <param name="Directory">The output directory of the run.</param>
 /// <param name="Faults">The faults that have been injected so far.</param>
+/// <param name="Seed">The seed of the run.</param>
 internal sealed record WorkloadContext(ClusterClient Client, Recorder Recorder, string Directory,
-    ProcessCluster Cluster, FaultLog Faults)
+    ProcessCluster Cluster, FaultLog Faults, int Seed)
 {
     /// <inheritdoc cref="ProcessCluster.Endpoints"/>
     public IReadOnlyList<string> Endpoints => Cluster.Endpoints;

@@ -5,23 +5,28 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Workloads.Standby;
 
 /// <summary>
-/// A standby cluster and its follower. Until they are healed, the follower is interrupted and started again at random
-/// times, and the nodes are killed one at a time.
+/// A standby cluster, its follower and the primary's backup. Until they are healed, the follower, the backup and the
+/// nodes are killed at random times, each at least once.
 /// </summary>
 internal sealed class StandbySite : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250), Timeout = TimeSpan.FromSeconds(60);
 
     private readonly ProcessCluster _cluster;
-    private readonly CancellationTokenSource _faults = new(), _stop = new();
-    private readonly Task _following;
-    private readonly Task _killing;
+    private readonly CancellationTokenSource _faults = new();
+    private readonly SupervisedCommand _backup;
+    private readonly SupervisedCommand _follower;
+    private Task _killing = Task.CompletedTask;
 
-    private StandbySite(ProcessCluster cluster, string location)
+    private StandbySite(ProcessCluster cluster, WorkloadContext site)
     {
+        var location = Directory.CreateDirectory(Path.Combine(site.Directory, "backups")).FullName;
         (_cluster, Backup) = (cluster, new KvBackupStore(location));
         Client = KvClient.Create(cluster.Endpoints, new KvClientOptions { Timeout = Timeout });
-        (_following, _killing) = (Task.Run(FollowAsync), Task.Run(KillAsync));
+        _backup = new SupervisedCommand(Path.Combine(site.Directory, "backup.log"),
+            () => ["backup", "run", location, "--every", "250ms", .. AccessTo(site.Cluster)]);
+        _follower = new SupervisedCommand(Path.Combine(site.Directory, "follower.log"),
+            () => ["standby", "run", location, .. AccessTo(cluster)]);
     }
 
     public KvClient Client { get; }
@@ -29,8 +34,7 @@ internal sealed class StandbySite : IAsyncDisposable
     public KvBackupStore Backup { get; }
 
     /// <summary>Starts the same server as the primary's, on two nodes fewer.</summary>
-    public static async Task<StandbySite> StartAsync(WorkloadContext site, string location,
-        CancellationToken cancellationToken)
+    public static async Task<StandbySite> StartAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         var model = site.Cluster.Nodes[0];
         var options = new ClusterOptions
@@ -38,61 +42,79 @@ internal sealed class StandbySite : IAsyncDisposable
             Server = model.Server, Environment = model.Environment, Directory = Path.Combine(site.Directory, "standby"),
             Nodes = Math.Max(1, site.Cluster.Nodes.Count - 2),
         };
-        return new StandbySite(await ProcessCluster.StartAsync(options, cancellationToken), location);
+        return new StandbySite(await ProcessCluster.StartAsync(options, cancellationToken), site);
     }
 
-    /// <summary>Ends the faults, and waits until the standby can be promoted.</summary>
-    /// <exception cref="InvalidOperationException">A node has exited by itself.</exception>
+    /// <summary>Starts the faults once the standby follows the log, through which all later writes must pass.</summary>
+    public async Task BeginFaultsAsync(int seed, CancellationToken cancellationToken)
+    {
+        await AwaitAppliedAsync(DateTimeOffset.MinValue, cancellationToken);
+        _killing = KillAsync(new Random(seed));
+    }
+
+    /// <summary>Ends the faults, and waits until the standby has all writes that were made during them.</summary>
+    /// <exception cref="InvalidOperationException">A node, the backup or the follower has exited by itself.</exception>
     public async Task HealAsync()
     {
+        var end = DateTimeOffset.UtcNow;
         await _faults.CancelAsync();
         await _killing;
-        await _cluster.WaitReadyAsync(CancellationToken.None);
-        using var limit = new CancellationTokenSource(Timeout);
-        while ((await Client.Cluster.Standby.GetRoleAsync(limit.Token)).AppliedUntil is null)
-            await await Task.WhenAny(_following, Task.Delay(Pause, limit.Token));
+        // A nemesis may have switched the primary to TLS since the backup was started.
+        _backup.Kill();
+        await AwaitAppliedAsync(end, CancellationToken.None);
     }
+
+    /// <summary>Kills the backup for good, which is all that the standby notices when the primary is lost.</summary>
+    public Task LosePrimaryAsync() => _backup.StopAsync();
 
     public async ValueTask DisposeAsync()
     {
         await _faults.CancelAsync();
-        await _stop.CancelAsync();
-        // A failure was either reported by HealAsync, or has made the promotion fail.
-        await Task.WhenAll(_following, _killing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A failure was either reported by HealAsync, or the run has already failed for another reason.
+        await _killing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _backup.DisposeAsync();
+        await _follower.DisposeAsync();
         await Client.DisposeAsync();
         await _cluster.DisposeAsync();
         Backup.Dispose();
         _faults.Dispose();
-        _stop.Dispose();
     }
 
-    private async Task FollowAsync()
+    private static string[] AccessTo(ProcessCluster cluster)
     {
-        while (!_stop.IsCancellationRequested)
-        {
-            using var life = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            if (!_faults.IsCancellationRequested) life.CancelAfter(Random.Shared.Next(200, 2000));
-            try
-            {
-                await new KvStandby(Client).RunAsync(Backup, null, life.Token);
-                return;
-            }
-            catch (Exception e) when (life.IsCancellationRequested || e is KvException { IsTransient: true })
-            {
-                await Task.Delay(Pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
+        string[] endpoints = ["--endpoints", string.Join(',', cluster.Endpoints)];
+        if (!cluster.TakesTls) return endpoints;
+        var files = cluster.Certificates!.In(new KvClientOptions());
+        return [.. endpoints, "--ca", files.AuthorityFile!, "--cert", files.CertificateFile!];
     }
 
-    private async Task KillAsync()
+    private async Task AwaitAppliedAsync(DateTimeOffset time, CancellationToken cancellationToken)
     {
-        while (true)
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(2 * Timeout);
+        while (!((await Client.Cluster.Standby.GetRoleAsync(limit.Token)).AppliedUntil > time))
+            await await Task.WhenAny(_backup.Running, _follower.Running, Task.Delay(Pause, limit.Token));
+    }
+
+    private async Task KillAsync(Random random)
+    {
+        Action[] kills = [_backup.Kill, _follower.Kill, KillNode];
+        do
         {
-            await Task.Delay(Random.Shared.Next(2000, 5000), _faults.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_faults.IsCancellationRequested) return;
+            random.Shuffle(kills);
+            foreach (var kill in kills)
+            {
+                await Task.Delay(random.Next(300, 2000), _faults.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                kill();
+            }
             await _cluster.WaitReadyAsync(CancellationToken.None);
-            _cluster.Nodes[Random.Shared.Next(_cluster.Nodes.Count)].Kill();
+        }
+        while (!_faults.IsCancellationRequested);
+
+        void KillNode()
+        {
+            _cluster.Nodes[random.Next(_cluster.Nodes.Count)].Kill();
             _cluster.Heal();
         }
     }

@@ -18,7 +18,6 @@ internal sealed class StandbyWorkload(StandbyWorkload.Takeover takeover) : IWork
     private readonly CrossBankWorkload _bank = new();
     private readonly ConcurrentDictionary<RecordingClient, bool> _actors = [];
     private WorkloadContext _site = null!;
-    private BackgroundBackups? _backups;
     private StandbySite? _standby;
 
     public enum Takeover
@@ -34,9 +33,8 @@ internal sealed class StandbyWorkload(StandbyWorkload.Takeover takeover) : IWork
     {
         _site = site;
         await _bank.PrepareAsync(site, cancellationToken);
-        _backups = new BackgroundBackups(site);
-        await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken);
-        _standby = await StandbySite.StartAsync(site, _backups.ContinuousLocation, cancellationToken);
+        _standby = await StandbySite.StartAsync(site, cancellationToken);
+        await _standby.BeginFaultsAsync(site.Seed, cancellationToken);
     }
 
     public Task StepAsync(RecordingClient actor, CancellationToken stop)
@@ -61,6 +59,7 @@ internal sealed class StandbyWorkload(StandbyWorkload.Takeover takeover) : IWork
         try
         {
             await Task.Delay(LoadTime);
+            if (takeover == Takeover.Forced) await _standby.LosePrimaryAsync();
             point = await (takeover == Takeover.Forced ? standby.PromoteAsync(_standby.Backup)
                 : standby.SwitchOverAsync(_standby.Backup, primary, SwitchoverTimeout));
         }
@@ -83,7 +82,6 @@ internal sealed class StandbyWorkload(StandbyWorkload.Takeover takeover) : IWork
     public async Task CleanUpAsync()
     {
         if (_standby is not null) await _standby.DisposeAsync();
-        if (_backups is not null) await _backups.DisposeAsync();
     }
 
     /// <summary>Checks that an old token stays refused even when the lock is held again.</summary>
