@@ -55,6 +55,9 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
             or "TimeToLive" or "Query" or "Count"),
     };
 
+    private ITimer StartTimer(CancellableCall call, ApiMethod method, TimeSpan limit) => timers.CreateTimer(
+        _ => call.End(Expired(method, limit)), null, limit < TimerMax ? limit : TimerMax, Timeout.InfiniteTimeSpan);
+
     private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, TimeSpan limit,
         ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> next)
         where TRequest : class
@@ -62,11 +65,12 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
     {
         if (call.Request is AcquireLockRequest claim) limit += TimeSpan.FromMilliseconds(claim.WaitMs);
         using var timed = new CancellableCall(call.Context);
-        using var timer = timers.CreateTimer(_ => timed.End(Expired(method, limit)), null,
-            limit < TimerMax ? limit : TimerMax, Timeout.InfiniteTimeSpan);
         try
         {
-            return await next(call with { Context = timed }).ConfigureAwait(false);
+            var response = next(call with { Context = timed });
+            // Most reads have finished by now, and need no timer.
+            using var timer = response.IsCompleted ? null : StartTimer(timed, method, limit);
+            return await response.ConfigureAwait(false);
         }
         catch (Exception e) when (timed.EndedBy is { } expired
             && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
