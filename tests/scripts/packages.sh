@@ -3,8 +3,8 @@
 # programs are those of docs/start: a client, and a node embedded in a host. The cases are:
 #   - packages installed beside other gRPC packages
 #   - project references to a checkout inside another repository, with and without central package versions
-#   - a client on .NET 8, the server package 0.5.0 with this client, and kvctl as a .NET tool
-#   - with KV_TEST_SIZE=full, also a trimmed native build and a client that is newer than the node
+#   - a trimmed client, a client on .NET 8, the server package 0.5.0 with this client, and kvctl as a .NET tool
+#   - with KV_TEST_SIZE=full, also a native build and a client that is newer than the node
 # integrations.sh uses KvStore.Testing and the other packages.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -159,7 +159,8 @@ if has_commit 0.5.0; then
   echo 'return (int)typeof(KvStore.Server.KvStoreServer).Assembly.EntryPoint!.Invoke(null, [args])!;' >released/Program.cs
 fi
 
-quietly build_together '*/app.csproj;other/central/app.csproj'
+quietly build_together 'service/*.csproj;net8/*.csproj;plain/*.csproj;other/central/*.csproj;released/*.csproj'
+quietly dotnet publish small -c Release -m:1 --use-current-runtime -p:PublishTrimmed=true -p:NuGetAudit=false -o trimmed
 quietly dotnet tool install kvctl --version "$version" --tool-path tool
 for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt; do
   [ -s "tool/.store/kvctl/$version/kvctl/$version/$file" ] || { echo "the package of kvctl lacks $file"; exit 1; }
@@ -171,7 +172,7 @@ with_node "packages" "service/$output/app"
 
 quietly "$kvctl" local up --nodes 1 --directory cluster --base-port "$base_port"
 export KVCTL_ENDPOINTS=http://127.0.0.1:$base_port
-tour "packages, with collections" "$KVCTL_ENDPOINTS" "small/$output/app"
+tour "packages, trimmed" "$KVCTL_ENDPOINTS" trimmed/app
 tour "project references" "$KVCTL_ENDPOINTS" "plain/$output/app"
 runtime=$("net8/bin/$configuration/net8.0/app" "$KVCTL_ENDPOINTS")
 [ "$runtime" = 8 ] || { echo "the program for .NET 8 ran on .NET $runtime"; exit 1; }
@@ -182,7 +183,6 @@ echo "= kvctl as a tool"
 if [ "${KV_TEST_SIZE:-}" = full ]; then
   with_node "project references" "other/central/$output/app"
 
-  # The native compiler also trims the program, and reports the same warnings as trimming alone.
   if linker=$(command -v clang || command -v gcc); then
     quietly dotnet publish small -c Release --use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker="$linker" -o native
     tour "packages, native" "$KVCTL_ENDPOINTS" native/app
