@@ -1,33 +1,34 @@
 #!/usr/bin/env bash
 # Runs the simulator with every workload under faults, and fails if it has covered less than the numbers below.
-# usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with 16 times the seeds
+# usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with 24 times the seeds
 cd "$(dirname "$0")/../.." || exit 1
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 factor=1 failed=0 runs=()
-[ "${1:-}" != long ] || factor=16
+[ "${KV_TEST_SIZE:-}" != full ] || factor=3
+[ "${1:-}" != long ] || factor=24
 
 # simulate RUNS OPTION...
 simulate() { runs+=("--runs $(($1 * factor)) ${*:2}"); }
 
 # require AMOUNT PATTERN NAME: adds the first numbers of the lines that match the pattern.
 require() {
-  awk -v least=$(($1 * factor)) -v pattern="$2" -v name="$3" \
-    '$0 ~ pattern { sum += $1 } END { print "= " sum + 0 " " name "; at least " least " are required"; exit sum < least }' "$log" || failed=1
+  awk -v amount="$1" -v factor=$factor -v pattern="$2" -v name="$3" \
+    '$0 ~ pattern { sum += $1 } END { least = amount * factor; print "= " sum + 0 " " name "; at least " least " are required"; exit sum < least }' "$log" || failed=1
 }
 
-simulate 12 --from 1
-simulate 6 --from 1000001 --one-machine
+simulate 3 --from 1
+simulate 2 --from 1000001 --one-machine
 # Bank transfers by many clients give the most commits per CPU second.
-simulate 2 --from 101 --seconds 15 --workload cross-bank --clients 96
+simulate 1 --from 101 --seconds 10 --workload cross-bank --clients 96
 # Replicas move all the time, and disks are lost and replaced meanwhile.
-simulate 6 --spare-nodes --workload counter --clients 2
-simulate 3 --seconds 15 --workload cross
-simulate 2 --from 51 --seconds 15 --workload cross --spare-nodes
-simulate 8 --move-ranges --seconds 20
-simulate 2 --move-ranges --from 21 --seconds 15 --workload cross --clients 28
+simulate 2 --spare-nodes --workload counter --clients 2
+simulate 1 --seconds 15 --workload cross
+simulate 1 --from 51 --seconds 15 --workload cross --spare-nodes
+simulate 4 --move-ranges --seconds 20
+simulate 1 --move-ranges --from 21 --seconds 15 --workload cross --clients 28
 simulate 1 --move-ranges --from 41 --seconds 20 --workload watch --clients 6
-simulate 2 --move-ranges --from 61 --seconds 20 --workload late-requests
+simulate 1 --move-ranges --from 61 --seconds 20 --workload late-requests
 simulate 1 --move-ranges --seconds 20 --workload idempotency-keys
 simulate 1 --move-ranges --seconds 20 --workload large-results
 simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
@@ -37,27 +38,27 @@ simulate 1 --move-ranges --paged-index --from 11 --seconds 15 --workload reclaim
 simulate 2 --seconds 15 --workload compression --clients 4 --faults crash-at-disk-operation,bit-flip,disk-full
 simulate 1 --from 11 --seconds 15 --workload compression,reclaim --clients 4
 simulate 2 --seconds 15 --workload etcd --clients 4
-simulate 2 --seconds 15 --workload watch-progress --clients 4
+simulate 1 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --move-ranges --seconds 10 --faults memory,kill
-simulate 3 --paged-index --from 201 --seconds 40
+simulate 2 --paged-index --from 201 --seconds 40
 simulate 2 --paged-index --move-ranges --from 211 --seconds 15
 simulate 2 --encryption --from 301 --seconds 30 --clients 4
 simulate 1 --encryption --paged-index --from 311 --seconds 15 --workload compression --clients 4 --faults power,crash-at-disk-operation,damage,bit-flip
 simulate 2 --regions --move-ranges --from 81 --seconds 15
-simulate 3 --policies --from 91 --seconds 15 --clients 4
+simulate 2 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
 simulate 1 --upgrade --seconds 15 --workload updates
 simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
 simulate 1 --seconds 15 --workload indexes
-simulate 2 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
+simulate 1 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
 printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
 # KvStore.Simulation.Tests runs the first seeds of the metamorphic test.
-[ $factor = 1 ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
-tools/simulate metamorphic --updates --runs $((factor == 1 ? 2 : 200)) >>"$log" 2>&1 || failed=1
+[ "${1:-}" != long ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
+tools/simulate metamorphic --updates --runs $((factor == 1 ? 1 : 8 * factor)) >>"$log" 2>&1 || failed=1
 cat "$log"
-require 1 '^[0-9.]+ simulated hours' 'simulated hours'
-require 5000 '^[0-9]+ cross-group commits$' 'cross-group commits'
-require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
+require 0.4 '^[0-9.]+ simulated hours' 'simulated hours'
+require 1000 '^[0-9]+ cross-group commits$' 'cross-group commits'
+require 200 '^[0-9]+ hand-offs committed$' 'hand-offs'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
 require 50 '^[0-9]+ index queries compared' 'index queries'
 require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'

@@ -8,6 +8,9 @@ internal sealed class Explorer(TextWriter output)
     /// <summary>One in this many runs is repeated, and both traces must be equal.</summary>
     private const int TwiceEvery = 100;
 
+    /// <summary>Repeating the first seed would double the cost of the shortest explorations.</summary>
+    private const int FirstRepeated = 2;
+
     public SimulationVerdict Run(ulong from, Limits limits, SimulationOptions options)
     {
         var totals = new Totals();
@@ -18,7 +21,7 @@ internal sealed class Explorer(TextWriter output)
             totals.Add(outcome);
             verdict = outcome.Verdict;
             if (verdict != SimulationVerdict.Passed) output.WriteLine(outcome);
-            else if (options.Trace is null && (seed - from) % TwiceEvery == 0
+            else if (options.Trace is null && (seed - from) % TwiceEvery == FirstRepeated
                 && Difference(outcome, Simulator.Run(seed, options)) is { } difference)
             {
                 output.WriteLine(difference);

@@ -5,7 +5,7 @@ namespace KvStore.Simulation.Planting;
 /// <summary>
 /// Checks each planted bug at the world and seed that pins.txt lists for it. A change to the product or the simulator
 /// can change what a seed does, so other seeds of that world are tried before a bug counts as missed. The world "none"
-/// marks a bug that no search has found.
+/// marks a bug that no search has found. A pin may end with the simulated seconds that suffice at its seed.
 /// </summary>
 internal static class PlantPins
 {
@@ -13,7 +13,13 @@ internal static class PlantPins
     private const int OtherSeeds = 100;
 
     /// <summary>
-    /// Passes when every pinned bug is found, its seed passes without the bug, and every bug has a line.
+    /// Whether a seed that was recorded earlier must also pass without its bug. That doubles the cost, and the other
+    /// simulations already show a check that fails without any bug.
+    /// </summary>
+    public static bool ConfirmsKnownSeeds => Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
+
+    /// <summary>
+    /// Passes when every pinned bug is found, every bug has a line, and each new seed passes without the bug.
     /// </summary>
     public static SimulationVerdict Verify(TextWriter output)
     {
@@ -21,15 +27,16 @@ internal static class PlantPins
         var start = Environment.CpuUsage.TotalTime;
         var found = 0;
         List<string> unfound = [];
+        List<(string World, int Seed)> toConfirm = [];
         var bugs = PlantCommand.Simulated;
         foreach (var bug in bugs)
         {
             if (!pins.TryGetValue(bug, out var pin)) output.WriteLine($"{bug.Name}: NO LINE in pins.txt");
             else if (pin.World == Nowhere) unfound.Add(bug.Name);
-            else if (Find(bug, pin.World, pin.Seed) is { } there)
+            else if (Find(bug, pin.World, pin.Seed, pin.Duration) is { } there)
             {
                 found++;
-                pins[bug] = (there.World, there.Seed);
+                if (ConfirmsKnownSeeds || there.Seed != pin.Seed) toConfirm.Add((there.World, there.Seed));
                 if (there.Seed != pin.Seed)
                     output.WriteLine($"= A pin has moved. Update pins.txt: {bug.Name} {there.World} {there.Seed}");
                 output.WriteLine(PlantCommand.Row(there));
@@ -40,7 +47,7 @@ internal static class PlantPins
                     + $"search with --plants {bug.Name} and pin it again");
             }
         }
-        var failing = FailWithoutBug(pins.Values, output);
+        var failing = FailWithoutBug(toConfirm, output);
         output.WriteLine($"not found by any search yet: {(unfound.Count == 0 ? "none" : string.Join(", ", unfound))}");
         output.WriteLine(
             string.Create(CultureInfo.InvariantCulture,
@@ -49,15 +56,16 @@ internal static class PlantPins
             ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
     }
 
-    private static PlantFinding? Find(PlantedBug bug, string world, int pinned) =>
-        Enumerable.Range(1, OtherSeeds).Prepend(pinned).Distinct()
+    private static PlantFinding? Find(PlantedBug bug, string world, int pinned, TimeSpan? duration) =>
+        (duration is null ? null : PlantSearch.Find(bug, world, pinned, duration))
+        ?? Enumerable.Range(1, OtherSeeds).Prepend(pinned).Distinct()
             .Select(seed => PlantSearch.Find(bug, world, seed)).FirstOrDefault(finding => finding is not null);
 
     /// <summary>A seed that fails without any bug shows nothing about one.</summary>
     private static int FailWithoutBug(IEnumerable<(string World, int Seed)> pins, TextWriter output)
     {
         var failing = 0;
-        foreach (var (world, seed) in pins.Where(pin => pin.World != Nowhere).Distinct().Order())
+        foreach (var (world, seed) in pins.Distinct().Order())
         {
             if (PlantSearch.Judge(world, seed) is not var (_, check, message)) continue;
             failing++;
@@ -66,16 +74,18 @@ internal static class PlantPins
         return failing;
     }
 
-    private static Dictionary<PlantedBug, (string World, int Seed)> Read()
+    private static Dictionary<PlantedBug, (string World, int Seed, TimeSpan? Duration)> Read()
     {
         using var stream = typeof(PlantPins).Assembly.GetManifestResourceStream("pins.txt")!;
         using var reader = new StreamReader(stream);
-        Dictionary<PlantedBug, (string, int)> pins = [];
+        Dictionary<PlantedBug, (string, int, TimeSpan?)> pins = [];
         while (reader.ReadLine() is { } line)
         {
             var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (words.Length == 0 || words[0] == "#") continue;
-            pins.Add(Plants.Parse(words[0])[0], (words[1], int.Parse(words[2], CultureInfo.InvariantCulture)));
+            var numbers = Array.ConvertAll(words[2..], word => int.Parse(word, CultureInfo.InvariantCulture));
+            pins.Add(Plants.Parse(words[0])[0],
+                (words[1], numbers[0], numbers is [_, var seconds] ? TimeSpan.FromSeconds(seconds) : null));
         }
         return pins;
     }

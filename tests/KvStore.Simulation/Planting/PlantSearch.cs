@@ -34,13 +34,13 @@ internal static class PlantSearch
     }
 
     /// <summary>Runs one seed, and returns null if it does not reveal the bug.</summary>
-    public static PlantFinding? Find(PlantedBug bug, string world, int seed)
+    public static PlantFinding? Find(PlantedBug bug, string world, int seed, TimeSpan? duration = null)
     {
         var start = Environment.CpuUsage.TotalTime;
         Plants.Set([bug]);
         try
         {
-            var found = Judge(world, seed);
+            var found = Judge(world, seed, duration);
             return found is var (_, check, message)
                 ? new PlantFinding(bug, world, seed, check, message, Environment.CpuUsage.TotalTime - start) : null;
         }
@@ -51,14 +51,15 @@ internal static class PlantSearch
     }
 
     /// <summary>Runs one seed with the active bugs, if any. Returns null if the seed passes.</summary>
-    public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed) =>
-        RandomFaults.Kinds.ContainsKey(world)
-            ? GroupRun.Find(world, seed) : FindInCluster(seed, world);
+    public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed,
+        TimeSpan? duration = null) => RandomFaults.Kinds.ContainsKey(world)
+        ? GroupRun.Find(world, seed) : FindInCluster(seed, world, duration ?? Duration);
 
     private static IEnumerable<string> WorldsOf(PlantedBug bug, string? asked) =>
         (asked ?? bug.Workload) is { } only ? [only] : RandomFaults.Kinds.Keys.Append(Cluster);
 
-    private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string world)
+    private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string world,
+        TimeSpan duration)
     {
         // In "lock+weather+kill", the names after the first are the only kinds of faults.
         var names = world.Split('+');
@@ -67,7 +68,7 @@ internal static class PlantSearch
         if (movesRanges) workload = workload![Moving.Length..];
         var outcome = Simulator.Run((ulong)seed, new SimulationOptions
         {
-            Duration = Duration, Workload = workload == Moves ? null : workload, HasSpareNodes = workload == Moves,
+            Duration = duration, Workload = workload == Moves ? null : workload, HasSpareNodes = workload == Moves,
             MovesRanges = movesRanges, OnlyFaults = names[1..],
         });
         if (outcome.Verdict == SimulationVerdict.Passed) return null;
