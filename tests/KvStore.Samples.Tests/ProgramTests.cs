@@ -1,8 +1,13 @@
-using System.Diagnostics;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace KvStore.Samples.Tests;
 
+/// <summary>
+/// The programs run in this process, because a new process would compile the whole server again. They share its
+/// console, so no other test runs beside them.
+/// </summary>
+[CollectionDefinition(nameof(ProgramTests), DisableParallelization = true), Collection(nameof(ProgramTests))]
 public sealed class ProgramTests
 {
     /// <summary>The shop is a web service that does not exit, so <see cref="ShopTests"/> checks its README.</summary>
@@ -14,15 +19,18 @@ public sealed class ProgramTests
     public async Task A_sample_prints_what_its_readme_shows(string name)
     {
         var readme = await File.ReadAllTextAsync(Path.Combine(SamplesFolder(), name, "README.md"));
-        var program = Path.Combine(AppContext.BaseDirectory, name + ".dll");
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [program])
+        var main = Assembly.Load(name).EntryPoint!.CreateDelegate<Action<string[]>>();
+        var console = Console.Out;
+        await using var output = new StringWriter();
+        Console.SetOut(output);
+        try
         {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
-        var errors = process.StandardError.ReadToEndAsync();
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, await errors);
+            await Task.Run(() => main([]));
+        }
+        finally
+        {
+            Console.SetOut(console);
+        }
         Assert.Equal(readme.Split("```")[1], "text\n" + output);
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using KvStore.Tests;
 
 namespace KvStore.Simulation.Tests;
 
@@ -8,11 +9,12 @@ public sealed class MetamorphicTests
     [Fact]
     public async Task Clients_see_the_same_with_and_without_disturbances_and_a_seed_is_independent_of_earlier_ones()
     {
-        var lines = await RunAsync("--runs", "12", "--trace");
-        var alone = (await RunAsync("--seed", "12", "--trace")).Where(IsTrace).ToList();
+        var seeds = TestSize.Of(8, 12);
+        var lines = await RunAsync("--runs", $"{seeds}", "--trace");
+        var alone = (await RunAsync("--seed", $"{seeds}", "--trace")).Where(IsTrace).ToList();
 
         Assert.Contains("never succeeded: none", lines);
-        Assert.StartsWith("12 of 12 seeds passed", lines[^1], StringComparison.Ordinal);
+        Assert.StartsWith($"{seeds} of {seeds} seeds passed", lines[^1], StringComparison.Ordinal);
         Assert.NotEmpty(alone);
         Assert.Equal(alone, lines.Where(IsTrace).TakeLast(alone.Count));
 
@@ -20,8 +22,11 @@ public sealed class MetamorphicTests
     }
 
     [Fact]
-    public async Task Concurrent_transactions_on_hot_keys_are_serializable_and_finish() =>
-        Assert.Equal("12 of 12 seeds passed", (await RunAsync("contention", "--runs", "12"))[^1]);
+    public async Task Concurrent_transactions_on_hot_keys_are_serializable_and_finish()
+    {
+        var seeds = TestSize.Of(6, 12);
+        Assert.Equal($"{seeds} of {seeds} seeds passed", (await RunAsync("contention", "--runs", $"{seeds}"))[^1]);
+    }
 
     private static async Task<string[]> RunAsync(params string[] arguments)
     {

@@ -4,7 +4,7 @@ namespace KvStore.Simulation.Tests;
 
 public sealed class QuorumLossTests
 {
-    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestSize.Of(3, 8)).Select(seed => (ulong)seed)];
+    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestSize.Of(2, 8)).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -37,7 +37,8 @@ public class SimulateCommandTests
     public void Replicas_move_where_there_are_spare_nodes()
     {
         var output = new StringWriter();
-        string[] arguments = ["--seed", "3", "--seconds", "15", "--workload", "register", "--spare-nodes"];
+        string[] arguments = ["--seed", "3", "--seconds", "15", "--workload", "register", "--clients", "2",
+            "--spare-nodes"];
         Assert.Equal(0, SimulateCommand.Run(arguments, output, TextWriter.Null));
         Assert.Matches("[1-9][0-9]* changes of the map", output.ToString());
     }

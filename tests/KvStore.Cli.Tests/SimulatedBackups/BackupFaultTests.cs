@@ -20,11 +20,11 @@ public sealed class BackupFaultTests
         Disturbed((ulong)seed, BackupBug.None);
 
     [Fact]
-    public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, 1);
+    public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, Stride);
 
     [Fact]
     public void A_backup_goes_on_when_any_step_fails_after_it_took_effect() =>
-        FailAtEachStep(new IOException("the connection is lost"), BackupBug.None, Stride);
+        FailAtEachStep(new IOException("the connection is lost"), BackupBug.None, TestSize.Of(5, 1));
 
     [Fact]
     public void A_restore_is_killed_after_each_of_its_steps()

@@ -108,7 +108,7 @@ public sealed class BackupMutationTests : IDisposable
     }
 
     private static void Check(byte[] valid, Action<byte[]> parse) =>
-        new Mutations(valid) { Count = 150, Tokens = Tokens }.Check(parse,
+        new Mutations(valid) { Count = TestSize.Of(50, 150), Tokens = Tokens }.Check(parse,
             error => error is KvBackupException && !error.Message.Contains('\n', StringComparison.Ordinal));
 
     private static byte[] Gzip(byte[] text)

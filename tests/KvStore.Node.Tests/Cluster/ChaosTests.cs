@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -24,7 +25,7 @@ public class ChaosTests
     [InlineData(8000)]
     public void Nothing_acknowledged_is_lost_and_nothing_is_applied_twice(ulong first)
     {
-        for (var seed = first; seed < first + 10; seed++) Run(seed);
+        for (var seed = first; seed < first + (ulong)TestSize.Of(3, 10); seed++) Run(seed);
     }
 
     private static void Run(ulong seed)

@@ -6,6 +6,7 @@ using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -325,7 +326,7 @@ public class MemberTests
     [InlineData(300)]
     public void Moves_go_on_after_crashes(ulong first)
     {
-        for (var seed = first; seed < first + 5; seed++)
+        for (var seed = first; seed < first + (ulong)TestSize.Of(1, 5); seed++)
         {
             using var cluster = Started(seed);
             for (var round = 0; round < 5; round++)

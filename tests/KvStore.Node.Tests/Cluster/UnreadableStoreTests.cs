@@ -3,6 +3,7 @@ using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -44,7 +45,7 @@ public class UnreadableStoreTests
     public void A_replica_that_cannot_be_opened_is_fetched_anew_even_that_of_the_meta_group(ulong number)
     {
         var group = new GroupId(number);
-        for (var (step, wasCut) = (1, true); wasCut; step++)
+        for (var (step, wasCut) = (1, true); wasCut; step += TestSize.Of(3, 1))
         {
             using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 1 });
             cluster.Put("k", "1");

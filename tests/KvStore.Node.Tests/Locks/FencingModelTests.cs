@@ -1,5 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Locks;
 
@@ -13,7 +14,7 @@ public sealed class FencingModelTests
 
     [Fact]
     public void The_tables_do_what_a_simple_model_does_and_no_older_token_is_ever_accepted() =>
-        Check.One(Config.QuickThrowOnFailure.WithMaxTest(100),
+        Check.One(Config.QuickThrowOnFailure.WithMaxTest(TestSize.Of(30, 100)),
             Prop.ForAll(Gen.Choose(0, 255).ArrayOf(StepsMax).ToArbitrary(), steps =>
         {
             var model = new FencingModel();

@@ -7,25 +7,30 @@ using KvStore.Client.Indexes;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
+using KvStore.Tests;
 
 namespace KvStore.Server.Tests.Encryption;
 
 /// <summary>Three nodes store the same marked data. Only the first one has a master key at first.</summary>
 public sealed partial class MarkerTests : IDisposable
 {
-    /// <summary>These keys fill one file of the record log, and exceed the memory of the key index.</summary>
-    private const int BulkKeys = 34_000, BulkValueBytes = 2000;
+    /// <summary>These keys exceed the memory of the key index.</summary>
+    private const int BulkKeys = 34_000;
 
     /// <summary>An index entry stores a text with 1 added to each byte.</summary>
     private const string IndexedField = "marked-field", IndexEntry = "nbslfe.gjfme";
 
+    /// <summary>At full size, the values fill one file of the record log, which the nodes then compress.</summary>
+    private static readonly int BulkValueBytes = TestSize.Of(100, 2000);
+    private static readonly bool FillsLogFile = BulkValueBytes == 2000;
+
     private static readonly string[] Apis = ["session", "unary", "load", "http", "etcd", "gateway"];
 
-    /// <summary>The last three begin a password hash, a compressed log file and a line of the journal.</summary>
+    /// <summary>The last three begin a password hash, a line of the journal and a compressed log file.</summary>
     private static readonly string[] Markers =
     [
         .. Apis.SelectMany(api => (string[])[KeyOf(api), ValueOf(api)]), IndexEntry,
-        "$2a$04$", "KVZLOG01", "{\"kind\":",
+        "$2a$04$", "{\"kind\":", .. FillsLogFile ? ["KVZLOG01"] : Array.Empty<string>(),
     ];
 
     private readonly string _keyFile = Path.GetTempFileName();
@@ -43,13 +48,14 @@ public sealed partial class MarkerTests : IDisposable
                 // The record store turns a relative path into an absolute one.
                 DataDirectory = Path.GetRelativePath(".", node.DataDirectory), DataGroups = 2,
                 EncryptionKeyFile = node.NodeId == 1 ? _keyFile : "", EtcdPasswordsWithoutTls = true,
-                EtcdBcryptCost = 4, IndexMemoryMebibytes = 1, HistoryRevisionsKept = 100, CheckpointLogMebibytes = 8,
+                EtcdBcryptCost = 4, IndexMemoryMebibytes = 1, HistoryRevisionsKept = 100,
+                CheckpointLogMebibytes = TestSize.Of(1, 8),
                 CompressLogFiles = node.NodeId != 3, ScrubRateMebibytesMax = 1024,
             });
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await client.Cluster.UpgradeAsync();
         await WriteThroughEveryApiAsync(client, nodes.Endpoints[0]);
-        foreach (var kind in (string[])["hlog.log.0.z", "pages"])
+        foreach (var kind in (string[])[FillsLogFile ? "hlog.log.0.z" : "hlog.log.0", "pages"])
             await Patiently.UntilAsync(() => Has(1, kind) && Has(2, kind), $"the nodes have a file {kind}");
         await CopyAndMoveAsync(client);
 
@@ -58,7 +64,11 @@ public sealed partial class MarkerTests : IDisposable
         Assert.Empty(FindMarkers(nodes.DataDirectory(1)));
         var found = FindMarkers(nodes.DataDirectory(2));
         Assert.Empty(Markers.Except(found.Select(each => each.Marker)));
-        Assert.Superset(new HashSet<string> { "wal", "hloglog", "hloglogz", "index", "pages", "state", "journaljsonl" },
+        Assert.Superset(
+            new HashSet<string>
+            {
+                "wal", "hloglog", FillsLogFile ? "hloglogz" : "hloglog", "index", "pages", "state", "journaljsonl",
+            },
             found.Select(each => each.Kind).ToHashSet());
 
         await using var first = await SingleNode.StartAsync(options[1]);

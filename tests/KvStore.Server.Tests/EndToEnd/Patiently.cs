@@ -6,7 +6,7 @@ namespace KvStore.Server.Tests.EndToEnd;
 internal static class Patiently
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
+    private const int PollMillisecondsMin = 2, PollMillisecondsMax = 20;
 
     public static async Task FiredAsync(CancellationToken fired)
     {
@@ -22,8 +22,10 @@ internal static class Patiently
         var begin = Stopwatch.GetTimestamp();
         while (!await isSoAsync())
         {
-            if (Stopwatch.GetElapsedTime(begin) > Limit) throw new TimeoutException($"Timed out waiting until {what}.");
-            await Task.Delay(PollInterval);
+            var waited = Stopwatch.GetElapsedTime(begin);
+            if (waited > Limit) throw new TimeoutException($"Timed out waiting until {what}.");
+            // A condition often calls a node, so a long wait polls less often.
+            await Task.Delay(Math.Clamp((int)waited.TotalMilliseconds / 20, PollMillisecondsMin, PollMillisecondsMax));
         }
     }
 }

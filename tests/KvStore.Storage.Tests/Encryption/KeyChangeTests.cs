@@ -6,6 +6,7 @@ using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using KvStore.Storage.Tests.Wal;
 using KvStore.Storage.Wal;
+using KvStore.Tests;
 using static KvStore.Storage.Tests.Encryption.EncryptionBench;
 using static KvStore.Storage.Tests.Wal.WalBench;
 
@@ -25,10 +26,11 @@ public sealed class KeyChangeTests
     {
         var (filled, initial) = (NewDisk(), new Workload());
         initial.Run(Start(filled, Settings[from], _random), Enumerable.Repeat(0, 4));
-        var (stop, isFinished) = (0, false);
+        // At the quick size, the three cases interrupt different operations.
+        var (stop, isFinished) = (TestSize.Of(-to, 0), false);
         while (!isFinished)
         {
-            stop++;
+            stop += TestSize.Of(3, 1);
             foreach (var losesPower in (bool[])[true, false])
             {
                 var (disk, workload) = (filled.CrashClone(0), initial with { });

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.Index;
+using KvStore.Tests;
 
 namespace KvStore.Storage.Tests.Engine;
 
@@ -9,7 +10,7 @@ public sealed class DeletedKeysTests
 {
     private readonly KeyIndex _index = new(new IndexTables());
 
-    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, 8)];
+    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, TestSize.Of(2, 8))];
 
     [Theory, InlineData(ScanOrder.Ascending), InlineData(ScanOrder.Descending)]
     public void A_scan_reads_a_few_pages_however_many_keys_were_deleted(ScanOrder order)

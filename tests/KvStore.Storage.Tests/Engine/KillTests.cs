@@ -29,7 +29,7 @@ public sealed class KillTests(ITestOutputHelper output)
     {
         var directory = System.IO.Directory.CreateTempSubdirectory("kvstore-kill-").FullName;
         var random = new Random(1);
-        for (var round = 1; round <= Rounds(TestSize.Of(3, 20)); round++)
+        for (var round = 1; round <= Rounds(TestSize.Of(2, 20)); round++)
         {
             using var writer = Start(directory + "/group");
             var begun = Follow(writer, random, process => process.Kill());

@@ -16,8 +16,8 @@ public sealed class ModelTests
     public static TheoryData<string, int> Seeds()
     {
         var seeds = new TheoryData<string, int>();
-        for (var seed = 1; seed <= TestSize.Of(5, 20); seed++) seeds.Add("memory", seed);
-        for (var seed = 1; seed <= TestSize.Of(2, 4); seed++) seeds.Add("faster", seed);
+        for (var seed = 1; seed <= TestSize.Of(3, 20); seed++) seeds.Add("memory", seed);
+        for (var seed = 1; seed <= TestSize.Of(1, 4); seed++) seeds.Add("faster", seed);
         return seeds;
     }
 

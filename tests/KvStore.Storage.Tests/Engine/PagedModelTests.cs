@@ -1,6 +1,7 @@
 using System.Text;
 using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
+using KvStore.Tests;
 using Model = System.Collections.Immutable.ImmutableSortedDictionary<string, KvStore.Storage.Engine.KeyState>;
 
 namespace KvStore.Storage.Tests.Engine;
@@ -24,7 +25,7 @@ public sealed class PagedModelTests : IDisposable
     public static TheoryData<string, int> Seeds()
     {
         var seeds = new TheoryData<string, int>();
-        for (var seed = 1; seed <= 6; seed++) seeds.Add("memory", seed);
+        for (var seed = 1; seed <= TestSize.Of(4, 6); seed++) seeds.Add("memory", seed);
         seeds.Add("faster", 11);
         return seeds;
     }

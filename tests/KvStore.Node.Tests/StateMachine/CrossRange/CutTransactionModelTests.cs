@@ -3,6 +3,7 @@ using KvStore.Node.Tests.StateMachine.Updates;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
+using KvStore.Tests;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.CrossRange;
@@ -14,10 +15,10 @@ public sealed class CutTransactionModelTests
 {
     private static readonly string[] Keys = ["a", "c/1", "c/2", "g", "h/1", "m", "n", "p/1", "s", "t", "z"];
 
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestSize.Of(1, 3))];
+
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(Seeds))]
     public void Random_transactions_behave_as_in_one_range(int seed)
     {
         var random = new Random(seed);

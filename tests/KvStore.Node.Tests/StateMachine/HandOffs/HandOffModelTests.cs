@@ -5,6 +5,7 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
+using KvStore.Tests;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
 using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
@@ -20,7 +21,7 @@ public sealed class HandOffModelTests
     public void RandomHandOffsPreserveKeysHistoryAndSessionResults()
     {
         var outcomes = new HashSet<(bool IsMerge, bool IsSplit, HandOffPhase Phase)>();
-        for (var seed = 1; seed <= 12; seed++)
+        for (var seed = 1; seed <= 12 && (seed <= TestSize.Of(3, 12) || outcomes.Count < 6); seed++)
         {
             using var cluster = new HandOffHarness { ChunkBytes = 150 };
             new Run(cluster, new Random(seed)).Play(1500);
