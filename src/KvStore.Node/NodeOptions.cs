@@ -105,6 +105,9 @@ public sealed record NodeOptions
     internal TimeSpan? RecoveryPointInterval { get; init; } = TimeSpan.FromSeconds(2);
     /// <summary>Whether finished log files are compressed. Compressed files are readable in either case.</summary>
     public bool CompressesLogFiles { get; init; }
+
+    /// <summary>The age below which the files of a log that is being overwritten are not compressed.</summary>
+    public TimeSpan CompressionDelay { get; init; }
     public long FollowerLagBytesMax { get; init; } = 256L << 20;
     public int EntryBytesMax { get; init; } = 1 << 20;
     /// <summary>The size limit of one group's proposal queue. Further proposals are rejected immediately.</summary>

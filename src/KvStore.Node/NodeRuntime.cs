@@ -73,7 +73,8 @@ internal sealed class NodeRuntime
         {
             Compression = new LogCompressionWorker(() => View, maintenance, IsDiskScarce, Admission, time, failure)
             {
-                Measures = services.Measures,
+                Measures = services.Measures, Delay = options.CompressionDelay,
+                AvailableBytes = () => services.FileSystem.AvailableBytes(options.DataDirectory),
             };
             maintenance.IsCompressing = () => Compression.IsBusy;
         }

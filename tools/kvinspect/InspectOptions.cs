@@ -11,11 +11,13 @@ internal sealed record InspectOptions(string Directory, InspectDetail Detail, Gr
     public const int ExitUsage = 2;
 
     private const string Help = """
-        kvinspect: reads the write-ahead log of a stopped node, verifies it and changes nothing.
+        kvinspect: verifies the write-ahead log or the compressed log files of a stopped node, and changes nothing.
 
         usage: kvinspect <wal-directory> [--batches | --records] [--group <id>] [--key-file <file>]
+               kvinspect <store-directory> [--key-file <file>]
 
           <wal-directory>    the directory with the *.wal files and the file 'votes'
+          <store-directory>  a directory groups/<id>/store-<n>, with the hlog.log.* files
           --batches          also list every batch: offset, sequence number, bytes
           --records          also list every record of every batch: group, kind, entry range
           --group <id>       only records of this group, and only this group at the end

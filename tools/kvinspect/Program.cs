@@ -11,12 +11,20 @@ try
     if (files.DirectoryExists(options.Directory)
         && files.List(options.Directory).Any(name => DataKey.Split(name).Suffix != ""))
     {
-        var log = new DirectoryInfo(options.Directory);
-        files = log is { Name: "wal", Parent: { } parent }
-            ? EncryptedFileSystem.OpenUnchanged(files, parent.FullName, keys)
+        var node = new DirectoryInfo(options.Directory) switch
+        {
+            { Name: "wal", Parent: var parent } => parent,
+            { Parent.Parent: { Name: "groups", Parent: var parent } } => parent,
+            _ => null,
+        };
+        files = node is not null
+            ? EncryptedFileSystem.OpenUnchanged(files, node.FullName, keys)
             : throw new EncryptionKeyException(
-                $"{options.Directory} is encrypted, so it must be named 'wal' and have the node's KEYRING beside it");
+                $"{options.Directory} is encrypted, so it must be in its place in a data directory with the KEYRING");
     }
+
+    if (StoreInspection.IsStore(files, options.Directory))
+        return new StoreInspection(files, options.Directory, Console.Out, Console.Error).Run();
 }
 catch (Exception unusable) when (unusable is EncryptionKeyException or IOException)
 {

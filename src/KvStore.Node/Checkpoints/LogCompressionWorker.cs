@@ -37,9 +37,15 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
 
     public NodeWorkerMetrics? Measures { get; init; }
 
+    /// <summary>The age below which the files of a log that is being overwritten stay plain.</summary>
+    public required TimeSpan Delay { get; init; }
+
+    /// <summary>Returns the free disk space.</summary>
+    public required Func<long> AvailableBytes { get; init; }
+
     public override bool IsLowPriority => true;
 
-    /// <summary>The size of the complete log files that wait for compression. Thread-safe.</summary>
+    /// <summary>The size of the complete log files that are due for compression. Thread-safe.</summary>
     public long PendingBytes => Stores().Sum(store => store.Compressor.PendingBytes);
 
     /// <summary>Whether a file is being compressed, or is about to be. Thread-safe.</summary>
@@ -50,6 +56,7 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
         var now = time.Now;
         if (now < _nextStep) return _nextStep;
         _isPostponed = false;
+        if (_current is null && Delay > TimeSpan.Zero) DeferYoungFiles(now);
         if (now >= _nextCheckpointRequests) RequestCheckpoints(now);
         if (Step() is not { } step) return _nextStep = now + PollInterval;
         Measures?.CountCompressionSavings(step.SavedBytes);
@@ -88,13 +95,26 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
         var (replica, compressor) = _current.Value;
         try
         {
-            return compressor.Step(skippedFiles);
+            // Until the cluster version rises, the node may return to a release that reads only the first format.
+            return compressor.Step(skippedFiles, view().Map.Supports(ClusterFeature.SmallLogFrames)
+                ? CompressedFormat.SmallFrames : CompressedFormat.WholeBlocks);
         }
         catch (RecordCorruptException corruption)
         {
             replica.ReportCorruption(corruption);
             return new CompressionStep(CompressionOutcome.Ended);
         }
+    }
+
+    /// <summary>
+    /// Defers the files that log compaction may soon delete, unless the plain files take more space than is left.
+    /// </summary>
+    private void DeferYoungFiles(MonotonicTime now)
+    {
+        var stores = Stores().ToList();
+        var hasRoom = !isDiskScarce() && stores.Sum(store => store.Compressor.PlainBytes) < AvailableBytes();
+        foreach (var (applier, compressor) in stores)
+            compressor.Defer(now, hasRoom && applier.Store.LogSweep.IsBeingOverwritten ? Delay : TimeSpan.Zero);
     }
 
     /// <summary>On a nearly full disk, log compaction may have no room to continue, so no file is skipped.</summary>

@@ -323,6 +323,10 @@ public sealed record KvStoreServerOptions
         + "already compressed stay readable if it is false.")]
     public bool CompressLogFiles { get; init; } = true;
 
+    /// <summary>How long the files of a log that is being overwritten stay uncompressed, in seconds.</summary>
+    [Setting("How long the files of an overwritten log stay uncompressed if the disk has room.", Min = 0)]
+    public int CompressionDelaySeconds { get; init; } = 600;
+
     /// <summary>The free disk space in MiB below which writes are refused.</summary>
     [Setting("The minimum free disk space. Writes to a group fail with `RESOURCE_EXHAUSTED` while one of its voting "
         + "nodes has less. Reads continue.", Max = 1 << 20)]

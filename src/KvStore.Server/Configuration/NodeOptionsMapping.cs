@@ -32,6 +32,7 @@ internal static class NodeOptionsMapping
         Scrub = new(TimeSpan.FromSeconds(settings.ScrubIntervalSeconds),
             (long)settings.ScrubRateMebibytesMax << 20),
         CompressesLogFiles = settings.CompressLogFiles,
+        CompressionDelay = TimeSpan.FromSeconds(settings.CompressionDelaySeconds),
         ReplicaLoops = settings.ReplicaLoops,
         ApplyWorkers = settings.ApplyWorkers,
         HeartbeatInterval = TimeSpan.FromMilliseconds(settings.HeartbeatMilliseconds),

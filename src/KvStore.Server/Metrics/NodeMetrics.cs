@@ -50,7 +50,7 @@ internal sealed class NodeMetrics : IDisposable
         Counters("kvstore_reclamations_total", () => [new(measures.Reclamations)],
             "Completed passes that reclaimed the disk space of a replica's overwritten and deleted records.");
         Gauge("kvstore_log_compression_pending_bytes", () => node.CompressionPendingBytes,
-            "Size of the complete record log files that wait for compression. Investigate if it stays above 0 on an "
+            "Size of the complete record log files that are due for compression. Investigate if it stays above 0 on an "
             + "idle node; the node's log gives the reason.");
         Counters("kvstore_log_compression_saved_bytes_total", () => [new(measures.CompressionSavedBytes)],
             "Disk space that the compression of record log files has freed.");

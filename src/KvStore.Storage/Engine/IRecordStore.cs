@@ -79,6 +79,14 @@ public interface IRecordStore : IDisposable
     {
     }
 
+    /// <summary>
+    /// Visits the records that share a compressed block with a record that has just been read, including dead ones. It
+    /// never waits for the disk, and may leave out any record. Their checksums are not verified.
+    /// </summary>
+    void VisitNeighbors(in RecordId id, RecordVisitor visit)
+    {
+    }
+
     /// <summary>Like <see cref="ReadMany"/>, but does not block a thread during the disk reads.</summary>
     ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records);
 
@@ -163,6 +171,8 @@ public interface IRecordStore : IDisposable
 /// revision.
 /// </summary>
 public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
+
+public delegate void RecordVisitor(in RecordId id, ReadOnlySpan<byte> record);
 
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 

@@ -1,5 +1,6 @@
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.Index.Paging;
+using KvStore.Storage.Engine.LogFiles;
 
 namespace KvStore.Storage.Engine;
 
@@ -13,13 +14,14 @@ public sealed class IndexBudget(long limitBytes)
     /// <summary>The maximum length of a key in index pages. Longer keys stay in memory.</summary>
     internal const int PagedKeyBytesMax = 1024;
 
-    private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16;
+    private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16, FileHeaderShare = 8;
     private const int SortShare = 4, SortShareMin = 64;
     private const long SettledBytesPerRangeMax = 8 << 20;
 
     /// <summary>The consumers of the budget. The list is also the lock that guards it.</summary>
     private readonly List<IIndexMemory> _users = [];
     private long _historyBytesMax = long.MaxValue, _settledBytesMax = SettledBytesPerRangeMax;
+    private volatile FileHeaderCache? _fileHeaders;
 
     public long LimitBytes => limitBytes;
 
@@ -37,7 +39,8 @@ public sealed class IndexBudget(long limitBytes)
     {
         get
         {
-            lock (_users) return _users.Sum(user => user.ResidentBytes) + Cache.SummaryBytes + Cache.Bytes;
+            lock (_users)
+                return _users.Sum(user => user.ResidentBytes) + Cache.SummaryBytes + Cache.Bytes + FileHeaders.Bytes;
         }
     }
 
@@ -48,6 +51,9 @@ public sealed class IndexBudget(long limitBytes)
     public bool HasPagesOnDisk => Cache.AbsentPages > 0;
 
     internal PageCache Cache { get; } = new();
+
+    /// <summary>The block tables and dictionaries of compressed log files, within an eighth of the budget.</summary>
+    internal FileHeaderCache FileHeaders => _fileHeaders ?? CreateFileHeaders();
 
     /// <summary>
     /// The page size, from 128 to 4,096 bytes. Tests use small pages and partitions, so that a few keys fill many of
@@ -114,7 +120,7 @@ public sealed class IndexBudget(long limitBytes)
     {
         lock (_users)
         {
-            long resident = Cache.SummaryBytes, history = 0;
+            long resident = Cache.SummaryBytes + FileHeaders.Bytes, history = 0;
             foreach (var user in _users)
                 (resident, history) = (resident + user.ResidentBytes, history + user.HistoryBytes);
             Volatile.Write(ref _historyBytesMax, history <= limitBytes / HistoryShare
@@ -123,6 +129,11 @@ public sealed class IndexBudget(long limitBytes)
                 Math.Clamp(limitBytes / SettledShare / Math.Max(1, _users.Count), 1, SettledBytesPerRangeMax));
             Cache.Limit(Math.Max(limitBytes - resident, limitBytes / CacheShareMin));
         }
+    }
+
+    private FileHeaderCache CreateFileHeaders()
+    {
+        lock (_users) return _fileHeaders ??= new FileHeaderCache(limitBytes / FileHeaderShare, Rebalance);
     }
 
     /// <summary>

@@ -52,6 +52,12 @@ public sealed class LogSweep
     /// <summary>Whether compacting the log would free enough space to justify the I/O on a nearly full disk.</summary>
     public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
 
+    /// <summary>
+    /// Whether a third of the log is history or garbage, so that a pass may soon delete its files. Thread-safe.
+    /// </summary>
+    public bool IsBeingOverwritten => 2 * _records.LogBytes >= 3 * _ranges().Values.Sum(
+        range => range.Bytes + range.Keys * (StoredRecord.HeaderBytes + RecordOverheadBytes));
+
     /// <summary>Whether the log extends beyond its oldest file, so that compaction can empty that file.</summary>
     public bool HasCompleteFile => _records.LogStart < RoundDown(_records.LogEnd, _records.FileBytes);
 

@@ -78,6 +78,7 @@ internal sealed class ClusterFeature(uint version, string name)
     /// Large results of idempotency keys are reduced to digests, and a split gives each part only its own keys.
     /// </summary>
     public static readonly ClusterFeature SmallStoredResults = new(6, "reducing the results of idempotency keys");
+    public static readonly ClusterFeature SmallLogFrames = new(6, "compressing log files in small frames");
     public static readonly ClusterFeature ValueFlaws = new(6, "reporting why a value is not an integer or not JSON");
     public static readonly ClusterFeature WatchesAtBaseRevision = new(6, "watching a restored compaction revision");
     public static readonly ClusterFeature Standby = new(6, "a standby or read-only cluster");

@@ -1,13 +1,15 @@
+using System.Text;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Node.Tests.Cluster;
 
 public sealed class LogCompressionWorkerTests : IDisposable
 {
     private const long ReserveBytes = 16 << 20;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30), Delay = TimeSpan.FromSeconds(20);
 
     private readonly VirtualCluster _cluster = new(1)
     {
@@ -16,6 +18,7 @@ public sealed class LogCompressionWorkerTests : IDisposable
         {
             DataGroups = 1, CheckpointLogBytes = 16 << 10, WalSegmentBytes = 64 << 10, WalTargetBytes = 1 << 20,
             DiskReserveBytes = ReserveBytes, FirstClusterVersionMax = ClusterFeature.CompressedLogFiles.Version - 1,
+            CompressionDelay = Delay,
         },
     };
 
@@ -33,20 +36,43 @@ public sealed class LogCompressionWorkerTests : IDisposable
 
     private VirtualNode Victim => _cluster.Nodes[2];
 
-    private int CompressedFiles => Victim.Disk
-        .List($"{_cluster.OptionsOf(Victim.Id).DataDirectory}/groups/{_cluster.RangeOf("a").Group}/store-1")
-        .Count(name => name.EndsWith(".z", StringComparison.Ordinal));
+    private string Directory =>
+        $"{_cluster.OptionsOf(Victim.Id).DataDirectory}/groups/{_cluster.RangeOf("a").Group}/store-1";
+
+    private IEnumerable<string> CompressedNames =>
+        Victim.Disk.List(Directory).Where(name => name.EndsWith(".z", StringComparison.Ordinal));
+
+    private int CompressedFiles => CompressedNames.Count();
 
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void Files_are_compressed_only_from_cluster_version_5_on()
+    public void Files_are_compressed_from_cluster_version_5_on_and_in_small_frames_from_6_on()
     {
         Assert.Equal((0, 0L), (CompressedFiles, Victim.Node.CompressionPendingBytes));
 
         Upgrade();
 
-        _cluster.RunUntil(() => CompressedFiles == 4 && Victim.Node.CompressionPendingBytes == 0, Limit);
+        _cluster.RunUntil(() => CompressedFiles == 4 && Victim.Node.CompressionPendingBytes == 0, Delay / 2);
+        Assert.Equal(["KVZLOG01"], MagicNumbers());
+
+        MemberTests.Change(_cluster,
+            new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.SmallLogFrames.Version });
+        _cluster.Put("a2", new string('y', 20_000));
+
+        _cluster.RunUntil(() => CompressedFiles == 9, Delay / 2);
+        Assert.Equal(["KVZLOG01", "KVZLOG02"], MagicNumbers());
+    }
+
+    [Fact]
+    public void The_files_of_an_overwritten_log_are_neither_compressed_nor_pending_while_they_are_young()
+    {
+        _cluster.Put("a", new string('y', 20_000));
+        Upgrade();
+        _cluster.RunFor(Delay / 2);
+        Assert.Equal((0, 0L), (CompressedFiles, Victim.Node.CompressionPendingBytes));
+
+        _cluster.RunUntil(() => CompressedFiles == 9, Limit);
     }
 
     [Fact]
@@ -65,6 +91,12 @@ public sealed class LogCompressionWorkerTests : IDisposable
         _cluster.RunUntil(() => _sweepSteps > 0, TimeSpan.FromSeconds(2));
         Assert.Equal(4, CompressedFiles);
     }
+
+    private string[] MagicNumbers() =>
+    [
+        .. CompressedNames.Select(name => UncachedReads.ReadAll(Victim.Disk, $"{Directory}/{name}"))
+            .Select(content => Encoding.ASCII.GetString(content, 0, sizeof(ulong))).Distinct(),
+    ];
 
     private void Upgrade() => MemberTests.Change(_cluster,
         new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.CompressedLogFiles.Version });

@@ -30,7 +30,7 @@ public sealed partial class MarkerTests : IDisposable
     private static readonly string[] Markers =
     [
         .. Apis.SelectMany(api => (string[])[KeyOf(api), ValueOf(api)]), IndexEntry,
-        "$2a$04$", "{\"kind\":", .. FillsLogFile ? ["KVZLOG01"] : Array.Empty<string>(),
+        "$2a$04$", "{\"kind\":", .. FillsLogFile ? ["KVZLOG02"] : Array.Empty<string>(),
     ];
 
     private readonly string _keyFile = Path.GetTempFileName();

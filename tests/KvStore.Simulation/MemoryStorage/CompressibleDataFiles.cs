@@ -13,7 +13,10 @@ namespace KvStore.Simulation.MemoryStorage;
 internal sealed class CompressibleDataFiles : ICompressibleLog, IDisposable
 {
     private const long ReserveBytes = 64 << 10;
-    private static readonly LogFileSizes Sizes = new(FileBytes: 4096, PageBytes: 2048, FrameBytes: 512);
+    /// <summary>The store reads whole files, so the frames may be cut anywhere.</summary>
+    private const int RecordBytes = 72;
+    private static readonly LogFileSizes Sizes =
+        new(FileBytes: 4096, PageBytes: 2048, BlockBytes: 512, FrameBytes: 160);
 
     private readonly LogFileSet _files;
     /// <summary>The data that a durable checkpoint covers.</summary>
@@ -59,11 +62,12 @@ internal sealed class CompressibleDataFiles : ICompressibleLog, IDisposable
         return data;
     }
 
-    public void VerifyPage(long address, ReadOnlySpan<byte> page)
+    public void VerifyPage(long address, ReadOnlySpan<byte> page, List<long> recordStarts)
     {
         if (!page.SequenceEqual([.. _committed.Slice((int)address, page.Length)]))
             throw new CorruptFileException(_files.PathOf(Sizes.FileOf(address)),
                 string.Create(CultureInfo.InvariantCulture, $"the page at address {address} has changed"));
+        for (var at = 0; at < page.Length; at += RecordBytes) recordStarts.Add(address + at);
     }
 
     public void Dispose()

@@ -160,8 +160,8 @@ public sealed class GroupStoreTests
         }
 
         Assert.Equal(("0007 0008 0009", true), await PageAsync("key-0007", "", ScanOrder.Ascending, 3, 1 << 20));
-        // The three records lie in two sectors of the log.
-        if (kind == "faster") Assert.Equal(2, twins.LogReads);
+        // The three records lie in three blocks of the log.
+        if (kind == "faster") Assert.Equal(3, twins.LogReads);
         Assert.Equal(("0007 0008 0009", false),
             await PageAsync("key-0007", "key-0010", ScanOrder.Ascending, 3, 1 << 20));
         Assert.Equal(("0009 0008", true), await PageAsync("", "key-0010", ScanOrder.Descending, 2, 1 << 20));

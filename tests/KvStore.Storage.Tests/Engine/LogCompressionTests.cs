@@ -1,4 +1,6 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Caching;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Scrubbing;
 using static KvStore.Storage.Tests.Engine.GroupStoreTests;
@@ -10,17 +12,20 @@ public sealed class LogCompressionTests : IDisposable
 {
     /// <summary>The keys fill two files and a part of the third.</summary>
     private const int Keys = 2400, FileBytes = 1 << 20;
-    /// <summary>An offset in the frame table, and one in the frames.</summary>
-    private const int InTable = 40, InFrames = 100_000;
 
-    private readonly StoreTwins _twins = new("faster", memoryBytes: 256 << 10);
+    private readonly RecordCache _cache = new(8 << 20);
+    private StoreTwins _twins = new("faster", memoryBytes: 256 << 10);
 
     private string Store => $"{_twins.Directory}/store-1";
 
-    public void Dispose() => _twins.Dispose();
+    public void Dispose()
+    {
+        _twins.Dispose();
+        _cache.Dispose();
+    }
 
-    [Fact]
-    public void Only_files_that_a_checkpoint_has_finished_are_compressed_and_they_stay_readable()
+    [Theory, InlineData(CompressedFormat.WholeBlocks), InlineData(CompressedFormat.SmallFrames)]
+    public void Only_files_that_a_checkpoint_has_finished_are_compressed_and_they_stay_readable(CompressedFormat format)
     {
         using (var store = _twins.Open())
         {
@@ -28,7 +33,7 @@ public sealed class LogCompressionTests : IDisposable
             Assert.Equal((2L * FileBytes, true), (store.Compressor!.PendingBytes, store.Compressor.NeedsCheckpoint));
             Assert.False(store.Compressor.HasWork());
             Checkpoint(store, "");
-            var savedBytes = CompressAll(store);
+            var savedBytes = CompressAll(store, format);
             Assert.Equal(["hlog.log.0.z", "hlog.log.1.z", "hlog.log.2"], LogFiles());
             Assert.Equal(2 * FileBytes - Directory.GetFiles(Store, "*.z").Sum(path => new FileInfo(path).Length),
                 savedBytes);
@@ -77,6 +82,67 @@ public sealed class LogCompressionTests : IDisposable
         for (var key = 0; key < Keys; key++) Assert.Equal(ValueOf(key), Get(store.Ranges.Single(), $"key-{key}"));
         var storedBytes = LogFiles().Sum(name => new FileInfo($"{Store}/{name}").Length);
         Assert.InRange(_twins.LogBytesRead - before, storedBytes / 4, storedBytes * 3 / 2);
+    }
+
+    [Theory, InlineData(false, 2048), InlineData(true, 600)]
+    public void A_get_reads_little_more_than_its_record(bool isCompressed, int bytesMax)
+    {
+        using var store = OpenFilled();
+        if (isCompressed) CompressAll(store);
+        // The first read of a compressed file loads its header.
+        Get(store.Ranges.Single(), "key-0");
+        var before = _twins.LogBytesRead;
+        Assert.Equal(ValueOf(500), Get(store.Ranges.Single(), "key-500"));
+        Assert.InRange(_twins.LogBytesRead - before, 1, bytesMax);
+    }
+
+    /// <summary>A block holds 16 records. In the first format, only those behind the wanted one can be found.</summary>
+    [Theory, InlineData(CompressedFormat.SmallFrames, 15), InlineData(CompressedFormat.WholeBlocks, 3)]
+    public void A_cache_with_free_room_receives_the_other_records_of_a_block(CompressedFormat format, int keysPerMiss)
+    {
+        const int CompressedKeys = 2000;
+        Replace(new StoreTwins("faster", memoryBytes: 256 << 10, cache: _cache));
+        using var store = OpenFilled();
+        CompressAll(store, format);
+        var keys = Enumerable.Range(0, CompressedKeys).ToArray();
+        new Random(1).Shuffle(keys);
+
+        foreach (var key in keys) Assert.Equal(ValueOf(key), Get(store.Ranges.Single(), $"key-{key}"));
+
+        Assert.InRange(_cache.Misses, 1, CompressedKeys / keysPerMiss);
+    }
+
+    [Fact]
+    public void A_record_in_pieces_is_read_whole_after_its_neighbor()
+    {
+        Replace(new StoreTwins("faster", memoryBytes: 256 << 10, cache: _cache));
+        using var store = _twins.Open();
+        var (range, longKey) = (store.CreateRange(new RangeIncarnation(1)), new string('k', 66_000));
+        // The last piece is short, and shares its block with the next record.
+        Put(range, longKey, "value", 1);
+        for (var key = 0; key < Keys; key++) Put(range, $"key-{key}", ValueOf(key), (ulong)key + 2);
+        Checkpoint(store, "");
+        CompressAll(store);
+
+        Assert.Equal((ValueOf(0), "value"), (Get(range, "key-0"), Get(range, longKey)));
+    }
+
+    [Fact]
+    public void The_headers_of_compressed_files_stay_within_their_share_of_the_index_budget()
+    {
+        const int OneHeaderBytes = 50_000;
+        var budget = new IndexBudget(8 * OneHeaderBytes);
+        Replace(new StoreTwins("faster", memoryBytes: 256 << 10, budget));
+        using (var store = OpenFilled())
+        {
+            CompressAll(store);
+            var before = budget.UsedBytes - budget.Cache.Bytes;
+            foreach (var key in (int[])[0, 1500, 100, 1600])
+                Assert.Equal(ValueOf(key), Get(store.Ranges.Single(), $"key-{key}"));
+            Assert.InRange(budget.UsedBytes - budget.Cache.Bytes - before, OneHeaderBytes / 2, OneHeaderBytes);
+        }
+
+        Assert.Equal(0, budget.FileHeaders.Bytes);
     }
 
     [Fact]
@@ -138,26 +204,36 @@ public sealed class LogCompressionTests : IDisposable
     {
         using var store = OpenFilled();
         for (var i = 0; i < 3; i++) store.Compressor!.Step();
-        _twins.FileSystem.Flip($"{Store}/hlog.log.1.z.new", 1000);
+        _twins.FileSystem.Flip($"{Store}/hlog.log.1.z.new", 20_000);
         Assert.Equal(CompressionOutcome.Postponed, CompressOne(store).Outcome);
         Assert.Equal(["hlog.log.0", "hlog.log.1", "hlog.log.2"], LogFiles());
         CompressAll(store);
         AssertComplete(store);
     }
 
-    [Theory, InlineData(InTable), InlineData(InFrames)]
-    public void A_flipped_bit_fails_the_scrub_the_affected_reads_and_reclamation_but_nothing_else(int offset)
+    [Theory, InlineData("block table", Keys / 2), InlineData("dictionary", Keys / 2)]
+    [InlineData("frame table", 18), InlineData("frame", 1)]
+    public void A_flipped_bit_fails_the_scrub_the_affected_reads_and_reclamation_but_nothing_else(string part,
+        int failuresMax)
     {
         using var store = OpenFilled();
         CompressAll(store);
         var (path, range) = ($"{Store}/hlog.log.0.z", store.Ranges.Single());
-        _twins.FileSystem.Flip(path, offset);
+        var sizes = FasterSizes.LogFilesOf(new FasterOptions { PageBytes = 64 << 10, SegmentBytes = FileBytes });
+        using var header = CompressedFileHeader.DecodeTable(File.ReadAllBytes(path), number: 0, sizes)!;
+        _twins.FileSystem.Flip(path, part switch
+        {
+            "block table" => 40,
+            "dictionary" => header.Dictionary.Offset + header.Dictionary.Length / 2,
+            "frame table" => header.BlockOffsets[20] + 2,
+            _ => header.BlockOffsets[20] + 2000,
+        });
 
         Assert.Equal(path, Assert.Throws<CorruptFileException>(() => store.RecordScrub!.VerifyAll()).Path);
         var failures = Enumerable.Range(0, Keys)
             .Select(key => Record.Exception(() => Assert.Equal(ValueOf(key), Get(range, $"key-{key}"))))
             .OfType<Exception>().ToList();
-        Assert.InRange(failures.Count, 1, offset == InTable ? Keys / 2 : 40);
+        Assert.InRange(failures.Count, 1, failuresMax);
         Assert.All(failures, failure => Assert.True(Assert.IsType<RecordCorruptException>(failure).IsConfined));
         Assert.Contains(path, failures[0].Message, StringComparison.Ordinal);
         Assert.True(Assert.Throws<RecordCorruptException>(() => store.Reclaim()).IsConfined);
@@ -271,24 +347,31 @@ public sealed class LogCompressionTests : IDisposable
     }
 
     /// <returns>The last step.</returns>
-    private static CompressionStep CompressOne(GroupStore store)
+    private static CompressionStep CompressOne(GroupStore store, CompressedFormat format = CompressedFormat.SmallFrames)
     {
         while (true)
-            if (store.Compressor!.Step() is { Outcome: not CompressionOutcome.Advanced } last) return last;
+            if (store.Compressor!.Step(format: format) is { Outcome: not CompressionOutcome.Advanced } last)
+                return last;
     }
 
     /// <returns>The space that was saved.</returns>
-    private static long CompressAll(GroupStore store)
+    private static long CompressAll(GroupStore store, CompressedFormat format = CompressedFormat.SmallFrames)
     {
         var savedBytes = 0L;
         while (store.Compressor!.HasWork())
         {
-            var last = CompressOne(store);
+            var last = CompressOne(store, format);
             Assert.Equal(CompressionOutcome.Ended, last.Outcome);
             savedBytes += last.SavedBytes;
         }
 
         return savedBytes;
+    }
+
+    private void Replace(StoreTwins twins)
+    {
+        _twins.Dispose();
+        _twins = twins;
     }
 
     private GroupStore OpenFilled()

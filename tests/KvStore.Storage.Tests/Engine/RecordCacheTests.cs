@@ -44,6 +44,44 @@ public sealed class RecordCacheTests : IDisposable
     }
 
     [Fact]
+    public void Hot_records_stay_when_the_limit_falls_to_a_third()
+    {
+        Scan(1, 500);
+        Scan(1, 500);
+        Scan(10_000, 4000);
+        _cache.Trim(CapacityBytes / 3);
+        Assert.InRange(_cache.Bytes, 1, CapacityBytes / 3);
+        Assert.Equal(0, Scan(1, 500));
+    }
+
+    [Fact]
+    public void The_table_of_a_large_shard_grows_in_small_steps()
+    {
+        const int ShardBytes = 256 << 20, ChunkBytes = 4096;
+        var shard = new CacheShard(ShardBytes, ChunkBytes);
+        shard.Trim(ShardBytes);
+        shard.OpenStore(_store);
+        for (var revision = 1; revision <= 10_000; revision++)
+        {
+            var (key, before) = (new CacheKey(_store, IdOf(revision)), shard.Bytes);
+            Assert.True(shard.Add(key, (uint)key.Hash, RecordOf(revision, 0)));
+            Assert.InRange(shard.Bytes - before, 0, 2 * ChunkBytes);
+        }
+
+        shard.Trim(0);
+    }
+
+    [Fact]
+    public void A_full_cache_asks_for_no_neighbors_and_evicts_nothing_for_them()
+    {
+        Assert.True(_cache.AddMissed(new CacheKey(_store, IdOf(1)), RecordOf(1, 100)));
+        for (var each = 2; each < 10_000; each++)
+            _cache.AddNeighbor(new CacheKey(_store, IdOf(each)), RecordOf(each, 100));
+        Assert.Equal(0, Scan(1, 4000));
+        Assert.False(_cache.AddMissed(new CacheKey(_store, IdOf(10_000)), RecordOf(10_000, 100)));
+    }
+
+    [Fact]
     public void Scanned_records_that_fit_replace_records_that_are_no_longer_read()
     {
         for (var pass = 0; pass < 5; pass++) Scan(1, 4400);

@@ -1,5 +1,6 @@
 using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.FileSystem;
 
@@ -12,7 +13,7 @@ internal sealed class StoreTwins : IDisposable
     private readonly FaultyFileSystem? _faulty;
     private readonly MemoryFileSystem? _memory;
 
-    public StoreTwins(string kind, long memoryBytes = 1 << 20, IndexBudget? index = null)
+    public StoreTwins(string kind, long memoryBytes = 1 << 20, IndexBudget? index = null, RecordCache? cache = null)
     {
         if (kind == "faster")
         {
@@ -24,7 +25,7 @@ internal sealed class StoreTwins : IDisposable
                     new FasterOptions
                     {
                         MemoryBytes = memoryBytes, PageBytes = 64 << 10, SegmentBytes = 1 << 20, HashBuckets = 1024,
-                        ReserveBytes = 1, Index = index,
+                        ReserveBytes = 1, Index = index, Cache = cache,
                     });
         }
         else

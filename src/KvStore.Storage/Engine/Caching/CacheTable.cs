@@ -21,8 +21,8 @@ internal sealed unsafe class CacheTable
     public int Count { get; private set; }
     public long Bytes => _memory?.Bytes ?? 0;
 
-    /// <summary>The size that the table will have after the next <see cref="Add"/>.</summary>
-    public long BytesAfterAdd => IsFull ? (long)IdealLength * sizeof(Slot) : Bytes;
+    /// <summary>The memory by which the next <see cref="Add"/> will enlarge the table.</summary>
+    public long GrowthBytes => IsFull ? (long)IdealLength * sizeof(Slot) - Bytes : 0;
 
     private bool IsFull => Count >= _length / 4 * 3;
     private int IdealLength => Math.Max(SlotsMin, 2 * Count);

@@ -4,7 +4,8 @@ namespace KvStore.Storage.Engine.Caching;
 
 /// <summary>
 /// Reads the records of one store through the node's <see cref="RecordCache"/>. It looks in the cache, then in the
-/// store's own memory, and then in the log files. Only records from the files are added to the cache. Thread-safe.
+/// store's own memory, and then in the log files. Only records from the files are added to the cache. While the cache
+/// has free room, so are their neighbors, which is cheaper than reading each of them later. Thread-safe.
 /// </summary>
 internal sealed class CachedRecordReader(IRecordStore store, RecordCache? cache) : IDisposable
 {
@@ -25,7 +26,7 @@ internal sealed class CachedRecordReader(IRecordStore store, RecordCache? cache)
     public bool TryRead(in RecordId id, out byte[] record)
     {
         if (ReadFromMemory(id) is { } found) record = found;
-        else if (store.TryRead(id, out record)) Add(id, record);
+        else if (store.TryRead(id, out record)) AddWithNeighbors(id, record);
         else return false;
         return true;
     }
@@ -53,7 +54,7 @@ internal sealed class CachedRecordReader(IRecordStore store, RecordCache? cache)
     private async ValueTask<byte[]?> ReadFromFileAsync(RecordId id)
     {
         var record = await store.ReadAsync(id).ConfigureAwait(false);
-        Add(id, record);
+        AddWithNeighbors(id, record);
         return record;
     }
 
@@ -103,16 +104,42 @@ internal sealed class CachedRecordReader(IRecordStore store, RecordCache? cache)
         for (int i = 0, next = 0; next < missed.Length; i++)
         {
             if (records[i] is not null) continue;
-            Add(missed[next], read[next]);
+            // A batch in log order reads the neighbors itself.
+            if (next + 1 < missed.Length && missed[next + 1].Revision.Value - missed[next].Revision.Value <= 1)
+                Add(missed[next], read[next]);
+            else AddWithNeighbors(missed[next], read[next]);
             records[i] = read[next++];
         }
     }
 
-    private void Add(in RecordId id, byte[]? record)
+    private void AddWithNeighbors(in RecordId id, byte[]? record)
+    {
+        if (Add(id, record)) store.VisitNeighbors(id, AddNeighbor);
+    }
+
+    /// <returns>Whether the record is new to the cache, and the cache has free room.</returns>
+    private bool Add(in RecordId id, byte[]? record)
     {
         // A record in pieces is left out, because it may have come from the store's memory.
-        if (cache is null || record is null || RecordPieces.AreNeededFor(record)) return;
-        cache.AddMissed(new CacheKey(_number, id), record);
+        if (cache is null || record is null || RecordPieces.AreNeededFor(record)) return false;
+        RaiseWatermark(id);
+        return cache.AddMissed(new CacheKey(_number, id), record);
+    }
+
+    /// <summary>
+    /// A neighbor needs no lookup, because all copies of a record in a log are identical: a store never reuses a range
+    /// incarnation, and replaying the Raft log writes the same bytes (docs/internals/formats/engine.md).
+    /// </summary>
+    private void AddNeighbor(in RecordId id, ReadOnlySpan<byte> record)
+    {
+        // A piece has an id of its own, for which no reader asks.
+        if (RecordPieces.NumberOf(id) != 0) return;
+        RaiseWatermark(id);
+        cache!.AddNeighbor(new CacheKey(_number, id), record);
+    }
+
+    private void RaiseWatermark(in RecordId id)
+    {
         if (id.Revision.Value > WatermarkOf(id)) WatermarkOf(id) = id.Revision.Value;
     }
 

@@ -24,7 +24,7 @@ public sealed class RecordCache : IDisposable
         _capacityBytes = capacityBytes;
         var shards = 1 << BitOperations.Log2((ulong)Math.Min(capacityBytes / ShardBytesMin, ShardsMax));
         var chunkBytes = (int)Math.Min(capacityBytes / shards / ChunksPerShardMin, ChunkBytesMax);
-        _shards = [.. Enumerable.Range(0, shards).Select(_ => new CacheShard(chunkBytes))];
+        _shards = [.. Enumerable.Range(0, shards).Select(_ => new CacheShard(capacityBytes / shards, chunkBytes))];
         Trim(capacityBytes);
     }
 
@@ -97,11 +97,18 @@ public sealed class RecordCache : IDisposable
     }
 
     /// <summary>Counts a miss, and caches the record if it is intact.</summary>
-    internal void AddMissed(in CacheKey key, ReadOnlySpan<byte> record)
+    /// <returns>Whether the record is new to the cache, and the cache has free room for its neighbors.</returns>
+    internal bool AddMissed(in CacheKey key, ReadOnlySpan<byte> record)
     {
         Interlocked.Increment(ref _misses);
-        if (_capacityBytes > 0 && StoredRecord.IsIntact(record, key.Id))
-            ShardOf(key.Hash).Add(key, (uint)key.Hash, record);
+        return _capacityBytes > 0 && StoredRecord.IsIntact(record, key.Id)
+            && ShardOf(key.Hash).Add(key, (uint)key.Hash, record);
+    }
+
+    /// <summary>Caches a record that nobody has asked for, if it is intact and evicts no other record.</summary>
+    internal void AddNeighbor(in CacheKey key, ReadOnlySpan<byte> record)
+    {
+        if (StoredRecord.IsIntact(record, key.Id)) ShardOf(key.Hash).AddIfRoom(key, (uint)key.Hash, record);
     }
 
     private CacheShard ShardOf(ulong hash) => _shards[(int)(hash >> 32) & (_shards.Length - 1)];

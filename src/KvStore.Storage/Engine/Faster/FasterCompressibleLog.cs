@@ -14,9 +14,10 @@ internal sealed class FasterCompressibleLog(LogAccessor<RecordId, SpanByte> log,
     public long FinishedEnd => checkpoints.DurableCut;
 
     /// <summary>Skips the bytes before the start of the log, which may never have been written.</summary>
-    public void VerifyPage(long address, ReadOnlySpan<byte> page)
+    public void VerifyPage(long address, ReadOnlySpan<byte> page, List<long> recordStarts)
     {
         var skipped = (int)Math.Clamp(LogStart - address, 0, page.Length);
-        files.Verify(address + skipped, page[skipped..]);
+        files.Verify(address + skipped, page[skipped..],
+            (long start, in RecordId _, StoredRecord _, RecordHeaderState _) => recordStarts.Add(start));
     }
 }

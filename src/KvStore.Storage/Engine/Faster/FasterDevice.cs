@@ -10,15 +10,12 @@ namespace KvStore.Storage.Engine.Faster;
 /// it is durable. It replaces FASTER's built-in device, which goes through the page cache and .NET file streams
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
-internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, LogBlockCache blocks)
+internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, FasterRecordReader records)
     : StorageDeviceBase($"{files.Directory}/{FasterLogFiles.LogName}", PlainLogFile.SectorBytes,
         Devices.CAPACITY_UNSPECIFIED)
 {
-    /// <summary>
-    /// The maximum size of a record read. Anything longer is a scan's read of a whole page, which always runs on a disk
-    /// thread and bypasses the block cache.
-    /// </summary>
-    private const int RecordBytesMax = 128 << 10;
+    /// <summary>A longer read always runs on a disk thread.</summary>
+    private const int InlineBytesMax = 128 << 10;
     private const uint Failed = uint.MaxValue;
     /// <summary>
     /// The number of attempts per read. A new request may succeed where an earlier one failed, but few attempts are
@@ -95,13 +92,10 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, L
     public override void ReadAsync(int segmentId, ulong sourceAddress, IntPtr destinationAddress, uint readLength,
         DeviceIOCompletionCallback callback, object context)
     {
-        if (readLength <= RecordBytesMax
-            && TryReadWithoutWaiting(segmentId, (long)sourceAddress, destinationAddress, (int)readLength))
-            callback(0, readLength, context);
-        else
-            DiskThreads.Queue(
-                () => Run(() => Read(segmentId, (long)sourceAddress, destinationAddress, (int)readLength), callback,
-                    context));
+        var request = new ReadRequest(segmentId, (long)sourceAddress, destinationAddress, (int)readLength,
+            FasterRecordReader.RecordOffsetOf(context, destinationAddress));
+        if (readLength <= InlineBytesMax && TryReadWithoutWaiting(request)) callback(0, readLength, context);
+        else QueueRead(request, callback, context);
     }
 
     /// <summary>Deletes nothing, because FASTER requests the deletion before the checkpoint is durable.</summary>
@@ -143,31 +137,31 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, L
         return length;
     }
 
-    private unsafe int Read(int segment, long at, IntPtr target, int length)
+    private void QueueRead(ReadRequest request, DeviceIOCompletionCallback callback, object context) =>
+        DiskThreads.Queue(() => Run(() => Read(request), callback, context));
+
+    private int Read(ReadRequest request)
     {
-        var buffer = new Span<byte>((void*)target, length);
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                var file = files.Open(segment);
-                if (length <= RecordBytesMax) blocks.TryRead(file, buffer, at, ReadMode.Blocking);
-                else file.TryRead(buffer, at, ReadMode.Blocking);
-                return length;
+                TryRead(request, ReadMode.Blocking);
+                return request.Length;
             }
             catch (Exception e) when (e is IOException or ObjectDisposedException)
             {
                 // If the segment was reclaimed during the read, the caller repeats its lookup (rule 3 of
                 // docs/internals/decisions/record-store.md).
-                if (!files.IsReclaimed(segment))
+                if (!files.IsReclaimed(request.Segment))
                 {
                     if (attempt < ReadAttempts) continue;
-                    NoteFailedRead(e, at);
+                    NoteFailedRead(e, request.At);
                 }
 
                 // Return zeros, in which FASTER finds no record.
-                buffer.Clear();
-                return length;
+                request.Buffer.Clear();
+                return request.Length;
             }
         }
     }
@@ -180,16 +174,26 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, L
                 $"{failure.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
     }
 
-    private unsafe bool TryReadWithoutWaiting(int segment, long at, IntPtr target, int length)
+    private bool TryReadWithoutWaiting(ReadRequest request)
     {
         try
         {
-            return blocks.TryRead(files.Open(segment), new Span<byte>((void*)target, length), at, ReadMode.NonBlocking);
+            return TryRead(request, ReadMode.NonBlocking);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
             // The blocking read that follows encounters the same error and handles it.
             return false;
         }
+    }
+
+    private bool TryRead(ReadRequest request, ReadMode mode) => request.RecordOffset is { } offset
+        ? records.TryRead(request.Segment, request.At + offset, request.Buffer[offset..], mode)
+        : files.Open(request.Segment).TryRead(request.Buffer, request.At, mode);
+
+    /// <param name="RecordOffset">The position of the wanted record in the buffer, or null for a page.</param>
+    private readonly record struct ReadRequest(int Segment, long At, IntPtr Target, int Length, int? RecordOffset)
+    {
+        public unsafe Span<byte> Buffer => new((void*)Target, Length);
     }
 }

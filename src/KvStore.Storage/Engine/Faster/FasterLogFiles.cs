@@ -13,14 +13,26 @@ namespace KvStore.Storage.Engine.Faster;
 internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
 {
     public const string LogName = "hlog.log";
+    /// <summary>The size of FASTER's header of a record, including the id and the length of the value.</summary>
+    public const int HeaderBytes = 36;
     private const int FirstAddress = 64;
-    private const int WordBytes = 8, IncarnationAt = 8, RevisionAt = 16, SubAt = 24, LengthAt = 32, ValueAt = 36;
+    private const int WordBytes = 8, IncarnationAt = 8, RevisionAt = 16, SubAt = 24, LengthAt = 32;
     private const ulong PreviousAddressMask = (1UL << 48) - 1;
     private const ulong TombstoneBit = 1UL << 55, ValidBit = 1UL << 56, SealedBit = 1UL << 57;
 
     private enum Source { Disk, Memory }
 
     public delegate void Visitor(long address, in RecordId id, StoredRecord record, RecordHeaderState mark);
+
+    /// <summary>Returns the distance to the next record, from an unchecked header.</summary>
+    public static long RecordBytesOf(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadUInt64LittleEndian(header) == 0
+        ? WordBytes
+        : (BinaryPrimitives.ReadUInt32LittleEndian(header[LengthAt..]) + (HeaderBytes + WordBytes - 1L)) & -WordBytes;
+
+    public static RecordId IdOf(ReadOnlySpan<byte> header) =>
+        new(new RangeIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(header[IncarnationAt..])),
+            new Revision(BinaryPrimitives.ReadUInt64LittleEndian(header[RevisionAt..])),
+            BinaryPrimitives.ReadUInt32LittleEndian(header[SubAt..]));
 
     public long PageEnd(long address) => (address / options.PageBytes + 1) * options.PageBytes;
 
@@ -47,11 +59,11 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
         return hasData;
     }
 
-    /// <summary>Checks the records in a part of a page that was read from the disk.</summary>
+    /// <summary>Checks and visits the records in a part of a page that was read from the disk.</summary>
     /// <exception cref="CorruptFileException">A record is corrupt.</exception>
-    public void Verify(long from, ReadOnlySpan<byte> bytes)
+    public void Verify(long from, ReadOnlySpan<byte> bytes, Visitor visit)
     {
-        for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Disk, visit: null);
+        for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Disk, visit);
     }
 
     /// <summary>Visits the records in a part of a page in memory, without reading their values.</summary>
@@ -93,18 +105,16 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
     }
 
     /// <returns>The distance to the next record.</returns>
-    private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor? visit)
+    private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor visit)
     {
         // Zeros fill the end of a page, and any space that a writer allocated but did not use.
         var header = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
         if (header == 0) return WordBytes;
-        var length = bytes.Length < ValueAt ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[LengthAt..]);
-        if (length < 0 || length > bytes.Length - ValueAt)
+        var length = bytes.Length < HeaderBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[LengthAt..]);
+        if (length < 0 || length > bytes.Length - HeaderBytes)
             throw Corrupt(address, "the length of a record exceeds its page");
-        var id = new RecordId(new RangeIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(bytes[IncarnationAt..])),
-            new Revision(BinaryPrimitives.ReadUInt64LittleEndian(bytes[RevisionAt..])),
-            BinaryPrimitives.ReadUInt32LittleEndian(bytes[SubAt..]));
-        var value = bytes.Slice(ValueAt, length);
+        var id = IdOf(bytes);
+        var value = bytes.Slice(HeaderBytes, length);
         var mark = (header & ValidBit) == 0 ? RecordHeaderState.Abandoned
             : (header & SealedBit) != 0 ? RecordHeaderState.Replaced : RecordHeaderState.Current;
         var isSkipped = mark != RecordHeaderState.Current;
@@ -117,8 +127,8 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
         var pointsForward = (long)(header & PreviousAddressMask) >= address;
         if (isSkipped ? isIntact && pointsForward : pointsForward || (header & TombstoneBit) != 0)
             throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
-        if (isIntact) visit?.Invoke(address, id, record, mark);
+        if (isIntact) visit(address, id, record, mark);
         else if (!isSkipped) throw Corrupt(address, $"the record of revision {id.Revision} fails its checksum");
-        return (ValueAt + length + WordBytes - 1) & -WordBytes;
+        return (int)RecordBytesOf(bytes);
     }
 }

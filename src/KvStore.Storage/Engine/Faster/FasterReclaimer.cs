@@ -23,8 +23,7 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, Faster
     /// </summary>
     internal const int RecordsPerPause = 512;
 
-    /// <summary>The size of FASTER's header of a record, including the id and the length of the value.</summary>
-    private const int HeaderBytes = 36, Alignment = 8;
+    private const int Alignment = 8;
 
     private long _droppedRecords;
 
@@ -98,7 +97,7 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, Faster
             if (!isLive(id, record))
             {
                 dropped++;
-                droppedBytes += (HeaderBytes + record.Length + Alignment - 1) & -Alignment;
+                droppedBytes += (FasterLogFiles.HeaderBytes + record.Length + Alignment - 1) & -Alignment;
                 return false;
             }
 

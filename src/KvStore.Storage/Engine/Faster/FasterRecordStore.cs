@@ -22,6 +22,7 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly string _directory;
     private readonly FasterOptions _options;
     private readonly PageWriteScheduler _pages;
+    private readonly FasterRecordReader _records;
     private readonly FasterDevice _device;
     private readonly FasterLogFiles _files;
     private readonly FasterStoredIndex _index;
@@ -57,8 +58,12 @@ internal sealed class FasterRecordStore : IRecordStore
                 ?? throw new StoreCorruptException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for its own page writes, so they must not be deferred.
         _pages = new PageWriteScheduler(pages, FasterSizes.HeldPagesMax(options)) { IsDeferralDisabled = true };
-        var files = new LogFileSet(fileSystem, directory, FasterLogFiles.LogName, FasterSizes.LogFilesOf(options));
-        _device = new FasterDevice(files, _pages, options.Blocks);
+        var files = new LogFileSet(fileSystem, directory, FasterLogFiles.LogName, FasterSizes.LogFilesOf(options))
+        {
+            Headers = options.Index?.FileHeaders,
+        };
+        _records = new FasterRecordReader(files, options.Blocks);
+        _device = new FasterDevice(files, _pages, _records);
         _files = new FasterLogFiles(files, options);
         _index = new FasterStoredIndex(fileSystem, directory, options, _files, logger);
         _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest, _index);
@@ -279,6 +284,8 @@ internal sealed class FasterRecordStore : IRecordStore
             else _readers.Add(session);
         }
     }
+
+    public void VisitNeighbors(in RecordId id, RecordVisitor visit) => _records.VisitNeighbors(id, _files, visit);
 
     public void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
     {

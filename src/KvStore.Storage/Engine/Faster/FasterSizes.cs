@@ -25,7 +25,9 @@ internal static class FasterSizes
     private const int PagesLeft = 8;
     private const long HeldBytesMax = 32 << 20;
     /// <summary>The unit of compression, which is part of the file format.</summary>
-    private const int FrameBytes = 16 << 10;
+    private const int BlockBytes = 16 << 10;
+    /// <summary>Smaller frames would be faster to read, but take more space. Readers rely on this size too.</summary>
+    private const int FrameBytes = 1536;
 
     /// <summary>
     /// Returns the number of hash buckets with which to open a store. It is never lower than when the records were
@@ -49,7 +51,7 @@ internal static class FasterSizes
             SparseBucketsMax);
 
     public static LogFileSizes LogFilesOf(FasterOptions options) =>
-        new(options.SegmentBytes, options.PageBytes, Math.Min(FrameBytes, options.PageBytes));
+        new(options.SegmentBytes, options.PageBytes, Math.Min(BlockBytes, options.PageBytes), FrameBytes);
 
     /// <summary>Returns the disk space that compression leaves free, so that checkpoints are not refused.</summary>
     public static long CompressionReserveOf(FasterOptions options) => options.ReserveBytes + 2L * options.PageBytes;

@@ -1,7 +1,7 @@
+using System.Runtime.InteropServices;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using KvStore.Storage.Wal;
-using ZstdSharp;
 
 namespace KvStore.Storage.Engine.LogFiles;
 
@@ -10,12 +10,12 @@ namespace KvStore.Storage.Engine.LogFiles;
 /// only read (docs/internals/decisions/log-compression.md).
 /// </summary>
 /// <param name="reserveBytes">The disk space that must stay free.</param>
-internal sealed class FileCompression(LogFileSet files, int number, ICompressibleLog log, long reserveBytes)
-    : IDisposable
+internal sealed class FileCompression(LogFileSet files, int number, ICompressibleLog log, long reserveBytes,
+    CompressedFormat format) : IDisposable
 {
-    private const int SampledFrames = 32;
+    private const int SampledBlocks = 32;
     /// <summary>
-    /// The distance between sampled frames. It is odd, and unrelated to the page size, because the end of a page may be
+    /// The distance between sampled blocks. It is odd, and unrelated to the page size, because the end of a page may be
     /// padding.
     /// </summary>
     private const int SampleStride = 2531;
@@ -26,9 +26,10 @@ internal sealed class FileCompression(LogFileSet files, int number, ICompressibl
 
     private readonly LogFileSizes _sizes = files.Sizes;
     private readonly string _path = files.TemporaryPathOf(number);
-    private readonly Compressor _compressor = new(CompressedLogFormat.Level);
+    private readonly BlockEncoder _encoder = new(format, files.Sizes);
     private readonly ReadBuffer _content = new(), _stored = new();
-    private readonly int[] _frameEnds = new int[files.Sizes.FramesPerFile];
+    private readonly List<long> _recordStarts = [];
+    private readonly int[] _blockEnds = new int[files.Sizes.BlocksPerFile];
     private readonly uint[] _pageChecksums = new uint[files.Sizes.FileBytes / files.Sizes.PageBytes];
     private IFile? _temporary;
     /// <summary>The next page to write or to verify.</summary>
@@ -41,7 +42,7 @@ internal sealed class FileCompression(LogFileSet files, int number, ICompressibl
     public Stage Current { get; private set; }
 
     /// <summary>The length of the temporary file.</summary>
-    public int StoredBytes { get; private set; } = CompressedLogFormat.TableBytes(files.Sizes);
+    public int StoredBytes { get; private set; }
 
     /// <returns>The amount of the log that the step has processed.</returns>
     /// <exception cref="CorruptFileException">The copy is corrupt if the stage is <see cref="Stage.Verifying"/>, and
@@ -61,31 +62,35 @@ internal sealed class FileCompression(LogFileSet files, int number, ICompressibl
     public void Dispose()
     {
         _temporary?.Dispose();
-        _compressor.Dispose();
+        _encoder.Dispose();
         _content.Dispose();
         _stored.Dispose();
     }
 
     /// <summary>
-    /// Decides whether the file is worth compressing. Only the sample decides, so that a file that stays plain costs no
-    /// more than its sample after each restart.
+    /// Decides whether the file is worth compressing, and if so trains its dictionary. Only the sample decides, so that
+    /// a file that stays plain costs no more than its sample after each restart.
     /// </summary>
     private int Sample()
     {
-        var (frames, storedBytes) = (Math.Min(SampledFrames, _sizes.FramesPerFile), 0);
-        var content = _content.Take(_sizes.FrameBytes);
-        var stored = _stored.Take(CompressedLogFormat.StoredFrameBytesMax(_sizes));
-        for (var i = 0; i < frames; i++)
+        var (blocks, storedBytes) = (Math.Min(SampledBlocks, _sizes.BlocksPerFile), 0);
+        var samples = _content.Take(blocks * _sizes.BlockBytes);
+        var stored = _stored.Take(BlockEncoder.StoredBytesMax(_sizes));
+        for (var i = 0; i < blocks; i++)
         {
-            var address = _sizes.StartOf(number) + i * SampleStride % _sizes.FramesPerFile * _sizes.FrameBytes;
-            files.ReadUncached(address, content);
-            storedBytes += CompressedLogFormat.EncodeFrame(_compressor, content, address, stored);
+            var address = _sizes.StartOf(number) + i * SampleStride % _sizes.BlocksPerFile * _sizes.BlockBytes;
+            var block = samples.Slice(i * _sizes.BlockBytes, _sizes.BlockBytes);
+            files.ReadUncached(address, block);
+            storedBytes += _encoder.EncodeFrame(block, address, stored);
         }
 
-        var ratio = (double)storedBytes / (frames * _sizes.FrameBytes);
+        var ratio = (double)storedBytes / samples.Length;
         Current = ratio > WorthwhileRatioMax ? Stage.NotWorthwhile : Stage.Writing;
-        if (Current == Stage.Writing) RequireSpace((long)(ratio * _sizes.FileBytes));
-        return frames * _sizes.FrameBytes;
+        if (Current == Stage.NotWorthwhile) return samples.Length;
+        RequireSpace((long)(ratio * _sizes.FileBytes));
+        _encoder.Train(samples);
+        StoredBytes = CompressedFileHeader.LengthOf(format, _encoder.Dictionary.Length, _sizes);
+        return samples.Length;
     }
 
     private void WritePage()
@@ -94,16 +99,21 @@ internal sealed class FileCompression(LogFileSet files, int number, ICompressibl
         var page = _content.Take(_sizes.PageBytes);
         for (var at = 0; at < page.Length; at += ReadBytesMax)
             files.ReadUncached(address + at, page.Slice(at, Math.Min(ReadBytesMax, page.Length - at)));
-        log.VerifyPage(address, page);
+        _recordStarts.Clear();
+        log.VerifyPage(address, page, _recordStarts);
         _pageChecksums[_page] = Crc32C.Of(page);
 
-        var (frames, length) = (_sizes.PageBytes / _sizes.FrameBytes, 0);
-        var stored = _stored.Take(frames * CompressedLogFormat.StoredFrameBytesMax(_sizes));
-        for (var (i, at) = (0, 0); i < frames; i++, at += _sizes.FrameBytes)
+        var (blocks, length) = (_sizes.PageBytes / _sizes.BlockBytes, 0);
+        var stored = _stored.Take(blocks * BlockEncoder.StoredBytesMax(_sizes));
+        var starts = CollectionsMarshal.AsSpan(_recordStarts);
+        for (var (i, at) = (0, 0); i < blocks; i++, at += _sizes.BlockBytes)
         {
-            length += CompressedLogFormat.EncodeFrame(_compressor, page.Slice(at, _sizes.FrameBytes), address + at,
+            var records = 0;
+            while (records < starts.Length && starts[records] < address + at + _sizes.BlockBytes) records++;
+            length += _encoder.Encode(page.Slice(at, _sizes.BlockBytes), address + at, starts[..records],
                 stored[length..]);
-            _frameEnds[_page * frames + i] = StoredBytes + length;
+            _blockEnds[_page * blocks + i] = StoredBytes + length;
+            starts = starts[records..];
         }
 
         RequireSpace(length);
@@ -111,7 +121,7 @@ internal sealed class FileCompression(LogFileSet files, int number, ICompressibl
         _temporary.WriteAt(stored[..length], StoredBytes);
         StoredBytes += length;
         if (_page == _pageChecksums.Length - 1)
-            _temporary.WriteAt(CompressedLogFormat.EncodeTable(_frameEnds, number, _sizes), 0);
+            _temporary.WriteAt(CompressedFileHeader.Encode(format, _encoder.Dictionary, _blockEnds, number, _sizes), 0);
         // Syncing the whole file at once would delay the syncs of the WAL for much longer.
         _temporary.Sync();
     }

@@ -15,6 +15,7 @@ internal interface ICompressibleLog
     long FinishedEnd { get; }
 
     /// <summary>Checks the records of a page that was read from the disk.</summary>
+    /// <param name="recordStarts">Receives the address of each record, in ascending order.</param>
     /// <exception cref="CorruptFileException">A record is corrupt.</exception>
-    void VerifyPage(long address, ReadOnlySpan<byte> page);
+    void VerifyPage(long address, ReadOnlySpan<byte> page, List<long> recordStarts);
 }

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.LogFiles;
 
 /// <summary>
-/// A direct-mapped cache of the log blocks that a node has read most recently. A block is a sector of a plain file or
-/// a decompressed frame. With it, reading records in log order reads and decompresses each block only once. It grows
-/// to 4 MiB on demand. Thread-safe.
+/// A direct-mapped cache of the log blocks that a node has read most recently. Of a compressed block, it holds one
+/// frame. With it, reading records in log order reads and decompresses each frame only once. It takes at most
+/// 4 MiB. Thread-safe.
 /// </summary>
 internal sealed class LogBlockCache
 {
@@ -14,41 +14,45 @@ internal sealed class LogBlockCache
     private readonly Slot[] _slots = [.. Enumerable.Range(0, Slots).Select(static _ => new Slot())];
 
     /// <summary>
-    /// Like <see cref="LogFile.TryRead"/>. Only the first and the last block are cached, because the blocks between
-    /// them contain no other record.
+    /// Like <see cref="LogFile.TryRead"/>. Whole blocks are not cached, because they contain no other record.
     /// </summary>
     public bool TryRead(LogFile file, Span<byte> buffer, long at, ReadMode mode)
     {
-        var firstEnd = (int)Math.Min(buffer.Length, file.BlockBytes - at % file.BlockBytes);
-        if (!TryCopy(file, buffer[..firstEnd], at, mode)) return false;
-        if (firstEnd == buffer.Length) return true;
-        var lastStart = firstEnd + (buffer.Length - firstEnd - 1) / file.BlockBytes * file.BlockBytes;
-        return (lastStart == firstEnd || file.TryRead(buffer[firstEnd..lastStart], at + firstEnd, mode))
-            && TryCopy(file, buffer[lastStart..], at + lastStart, mode);
+        while (!buffer.IsEmpty)
+        {
+            var length = at % file.BlockBytes == 0 ? buffer.Length - buffer.Length % file.BlockBytes : 0;
+            if (length == 0) length = CopyFromFrame(file, buffer, at, mode);
+            else if (!file.TryRead(buffer[..length], at, mode)) return false;
+            if (length == 0) return false;
+            buffer = buffer[length..];
+            at += length;
+        }
+
+        return true;
     }
 
     /// <summary>
-    /// Copies a part of one block. The slot stays locked while the block is loaded, so that concurrent readers of the
-    /// same block do not load it too.
+    /// Copies up to the end of one frame. The slot stays locked while the frame is loaded, so that concurrent readers
+    /// of the same frame do not load it too.
     /// </summary>
-    private bool TryCopy(LogFile file, Span<byte> part, long at, ReadMode mode)
+    /// <returns>The number of bytes, which is 0 if a non-blocking read would have to wait.</returns>
+    private int CopyFromFrame(LogFile file, Span<byte> buffer, long at, ReadMode mode)
     {
         var key = (file.ContentId, Block: at / file.BlockBytes);
-        var slot = _slots[(key.ContentId * FileStride + key.Block) % Slots];
-        if (!slot.Lock.TryEnter(mode == ReadMode.NonBlocking ? 0 : Timeout.Infinite)) return false;
+        var (slot, start) = (_slots[(key.ContentId * FileStride + key.Block) % Slots], (int)(at % file.BlockBytes));
+        if (!slot.Lock.TryEnter(mode == ReadMode.NonBlocking ? 0 : Timeout.Infinite)) return 0;
         try
         {
-            if (slot.Key != key)
+            if (slot.Key != key || start < slot.Frame.Start || start >= slot.Frame.End)
             {
                 slot.Key = default;
-                if (slot.Bytes.Length < file.BlockBytes) slot.Bytes = new byte[file.BlockBytes];
-                if (!file.TryRead(slot.Bytes.AsSpan(0, file.BlockBytes), key.Block * file.BlockBytes, mode))
-                    return false;
-                slot.Key = key;
+                if (file.ReadFrame(ref slot.Bytes, at, mode) is not { } frame) return 0;
+                (slot.Key, slot.Frame) = (key, frame);
             }
 
-            slot.Bytes.AsSpan((int)(at % file.BlockBytes), part.Length).CopyTo(part);
-            return true;
+            var length = Math.Min(buffer.Length, slot.Frame.End - start);
+            slot.Bytes.AsSpan(start - slot.Frame.Start, length).CopyTo(buffer);
+            return length;
         }
         finally
         {
@@ -58,8 +62,11 @@ internal sealed class LogBlockCache
 
     private sealed class Slot
     {
+        public byte[] Bytes = [];
+
         public Lock Lock { get; } = new();
         public (long ContentId, long Block) Key { get; set; }
-        public byte[] Bytes { get; set; } = [];
+        /// <summary>The part of the block that <see cref="Bytes"/> holds.</summary>
+        public (int Start, int End) Frame { get; set; }
     }
 }

@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
@@ -15,14 +16,15 @@ public sealed class LogCompressor : IDisposable
     private readonly long _reserveBytes;
     private readonly ILogger _logger;
     /// <summary>
-    /// The complete files below <see cref="_nextFile"/> that may still be compressed. The set is also the lock that
-    /// guards both fields.
+    /// The complete files below <see cref="_nextFile"/> that may still be compressed, and the time at which
+    /// <see cref="Defer"/> first saw each. The dictionary is also the lock that guards the next two fields.
     /// </summary>
-    private readonly SortedSet<int> _pending = [];
+    private readonly SortedDictionary<int, MonotonicTime?> _plain = [];
     private int _nextFile;
+    private (MonotonicTime Now, TimeSpan AgeMin) _deferral;
     /// <summary>Held during a step. It guards the next two fields.</summary>
     private readonly Lock _stepping = new();
-    private FileCompression? _compression;
+    private volatile FileCompression? _compression;
     private volatile bool _isDisposed;
 
     /// <param name="files">The files of the log.</param>
@@ -33,12 +35,29 @@ public sealed class LogCompressor : IDisposable
         (_files, _log, _reserveBytes, _logger) = (files, log, reserveBytes, logger);
 
     /// <summary>
-    /// The size of the complete files that wait for compression, including those that need a checkpoint first.
+    /// The size of the complete files that are due for compression, including those that need a checkpoint first.
     /// </summary>
     public long PendingBytes => (long)PendingFiles().Length * _files.Sizes.FileBytes;
 
-    /// <summary>Whether a complete file can be compressed only after the next checkpoint.</summary>
-    public bool NeedsCheckpoint => _files.Sizes.FileOf(_log.FinishedEnd) < _files.Sizes.FileOf(_log.LogEnd);
+    /// <summary>Like <see cref="PendingBytes"/>, but including the deferred files.</summary>
+    public long PlainBytes => (long)PlainFiles().Length * _files.Sizes.FileBytes;
+
+    /// <summary>Whether a pending file can be compressed only after the next checkpoint.</summary>
+    public bool NeedsCheckpoint =>
+        PendingFiles() is [.., var newest] && newest >= _files.Sizes.FileOf(_log.FinishedEnd);
+
+    /// <summary>
+    /// Defers the files that are younger than <paramref name="ageMin"/>, until the next call. A file's age counts from
+    /// the first call that finds it complete.
+    /// </summary>
+    public void Defer(MonotonicTime now, TimeSpan ageMin)
+    {
+        lock (_plain)
+        {
+            _deferral = (now, ageMin);
+            foreach (var number in PlainFiles()) _plain[number] ??= now;
+        }
+    }
 
     /// <summary>Whether a file can be compressed now.</summary>
     /// <param name="skippedFiles">The number of files at the start of the log to leave alone.</param>
@@ -46,14 +65,15 @@ public sealed class LogCompressor : IDisposable
 
     /// <summary>Takes the next step with the current file, or the first step with another file.</summary>
     /// <param name="skippedFiles">The number of files at the start of the log to leave alone.</param>
+    /// <param name="format">The format for another file.</param>
     /// <exception cref="RecordCorruptException">The plain file is corrupt. It is not tried again.</exception>
     /// <exception cref="IOException">The store's directory could not be changed or synced, which is fatal.</exception>
-    public CompressionStep Step(int skippedFiles = 0)
+    public CompressionStep Step(int skippedFiles = 0, CompressedFormat format = CompressedFormat.SmallFrames)
     {
         lock (_stepping)
         {
             if (_compression is null && NextFile(skippedFiles) is { } number)
-                _compression = new FileCompression(_files, number, _log, _reserveBytes);
+                _compression = new FileCompression(_files, number, _log, _reserveBytes, format);
             return _compression is null ? new(CompressionOutcome.Ended) : Advance(_compression);
         }
     }
@@ -145,18 +165,28 @@ public sealed class LogCompressor : IDisposable
 
     private int[] PendingFiles()
     {
-        lock (_pending)
+        lock (_plain)
+        {
+            var (now, ageMin) = _deferral;
+            return Array.FindAll(PlainFiles(),
+                number => now - (_plain[number] ?? now) >= ageMin || number == _compression?.Number);
+        }
+    }
+
+    private int[] PlainFiles()
+    {
+        lock (_plain)
         {
             var (first, end) = (_files.Sizes.FileOf(_log.LogStart), _files.Sizes.FileOf(_log.LogEnd));
             for (_nextFile = Math.Max(_nextFile, first); _nextFile < end; _nextFile++)
-                if (!_files.IsCompressed(_nextFile)) _pending.Add(_nextFile);
-            while (_pending.Count > 0 && _pending.Min < first) _pending.Remove(_pending.Min);
-            return [.. _pending];
+                if (!_files.IsCompressed(_nextFile)) _plain.Add(_nextFile, null);
+            while (_plain.Count > 0 && _plain.Keys.First() is var oldest && oldest < first) _plain.Remove(oldest);
+            return [.. _plain.Keys];
         }
     }
 
     private void Forget(int number)
     {
-        lock (_pending) _pending.Remove(number);
+        lock (_plain) _plain.Remove(number);
     }
 }

@@ -1,3 +1,4 @@
+using System.Numerics;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 
@@ -10,7 +11,7 @@ internal abstract class LogFile(IFile file, int blockBytes) : IDisposable
 
     private long _contentId = Interlocked.Increment(ref _lastContentId);
 
-    /// <summary>The smallest amount that can be read efficiently.</summary>
+    /// <summary>The size of the aligned parts of the file that are stored independently of each other.</summary>
     public int BlockBytes => blockBytes;
 
     /// <summary>
@@ -25,7 +26,21 @@ internal abstract class LogFile(IFile file, int blockBytes) : IDisposable
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public abstract bool TryRead(Span<byte> buffer, long at, ReadMode mode);
 
-    public void Dispose() => file.Dispose();
+    /// <summary>Reads the smallest efficient part of a block that contains an offset of the file.</summary>
+    /// <param name="buffer">Receives the part, and is replaced if it is too short.</param>
+    /// <returns>The position of the part in its block, or null if a non-blocking read would have to wait.</returns>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
+    public virtual (int Start, int End)? ReadFrame(ref byte[] buffer, long at, ReadMode mode) =>
+        TryRead(Reserve(ref buffer, blockBytes), at - at % blockBytes, mode) ? (0, blockBytes) : null;
+
+    public virtual void Dispose() => file.Dispose();
+
+    /// <summary>Buffers stay as small as their frames, so that the CPU's cache holds many of them.</summary>
+    protected static Span<byte> Reserve(ref byte[] buffer, int bytes)
+    {
+        if (buffer.Length < bytes) buffer = new byte[BitOperations.RoundUpToPowerOf2((uint)bytes)];
+        return buffer.AsSpan(0, bytes);
+    }
 
     protected void InvalidateCachedBlocks() =>
         Volatile.Write(ref _contentId, Interlocked.Increment(ref _lastContentId));

@@ -42,6 +42,9 @@ internal sealed class LogFileSet : IDisposable
     public string Directory { get; }
     public LogFileSizes Sizes { get; }
 
+    /// <summary>If it is null, each open compressed file keeps its header.</summary>
+    public FileHeaderCache? Headers { get; init; }
+
     public bool IsReclaimed(int number) => number < _first;
 
     public bool IsCompressed(int number)
@@ -73,7 +76,7 @@ internal sealed class LogFileSet : IDisposable
             if (_open.TryGetValue(number, out var file)) return file;
             if (IsReclaimed(number)) throw new IOException($"{PathOf(number)} has been reclaimed");
             return _open[number] = _compressed.Contains(number)
-                ? new CompressedLogFile(FileSystem.Open(PathOf(number), FileOpen.ReadOnly), number, Sizes)
+                ? new CompressedLogFile(FileSystem.Open(PathOf(number), FileOpen.ReadOnly), number, Sizes, Headers)
                 : new PlainLogFile(FileSystem.Open(PathOf(number), mode));
         }
     }
@@ -105,7 +108,7 @@ internal sealed class LogFileSet : IDisposable
         if (IsCompressed(number))
         {
             using var compressed = new CompressedLogFile(file, number, Sizes);
-            compressed.LoadTable(ReadMode.Blocking);
+            compressed.ReadBlockTable(ReadMode.Blocking)?.Dispose();
         }
         else if (file.Length < length)
         {

@@ -7,10 +7,12 @@ namespace KvStore.Storage.Engine.LogFiles;
 /// An uncompressed log file. Writes bypass the page cache, because new records are still in memory and most are never
 /// read from the file (docs/internals/decisions/files.md).
 /// </summary>
-internal sealed class PlainLogFile(IFile file) : LogFile(file, SectorBytes)
+internal sealed class PlainLogFile(IFile file) : LogFile(file, ReadBytes)
 {
     /// <summary>The alignment of the buffer, offset and length that direct I/O requires.</summary>
     public const int SectorBytes = 4096;
+    /// <summary>A read of a record decrypts at least this much, and shares it with its neighbors.</summary>
+    private const int ReadBytes = 1024;
     private const int WriteBytes = 128 << 10;
 
     private readonly Lock _writing = new();

@@ -101,6 +101,8 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public void ReadResident(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadResident(ids, records);
 
+    public void VisitNeighbors(in RecordId id, RecordVisitor visit) => log.VisitNeighbors(id, visit);
+
     public async ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
     {
         await log.ReadManyAsync(ids, records).ConfigureAwait(false);

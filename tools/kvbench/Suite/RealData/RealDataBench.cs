@@ -112,6 +112,7 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
     {
         ["MemoryMebibytesMax"] = MemoryMebibytes(fullMemoryMebibytes), ["BalanceNewCluster"] = false,
         ["RecordMemoryMebibytes"] = Math.Max(RecordMebibytesMin, (int)(FullRecordMebibytes * options.Fraction)),
+        ["CompressionDelaySeconds"] = 0,
     };
 
     private async Task StopNodeAsync()
