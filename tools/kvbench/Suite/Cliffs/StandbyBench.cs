@@ -12,6 +12,7 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
 
     private static readonly RecordSet Documents = RecordSet.Json(RecordSet.FourRanges);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LastLoadTime = TimeSpan.FromSeconds(3);
 
     private readonly string _location = workspace.PathOf("standby-backup");
     private readonly TimeSpan _loadTime = TimeSpan.FromSeconds(Math.Min(cliffs.PauseSeconds, LoadSecondsMax));
@@ -19,105 +20,107 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
 
     public async Task<List<TargetResult>> RunAsync()
     {
-        List<TargetResult> results = [];
         double[] sizes = [Math.Min(SmallGigabytes, cliffs.Gigabytes), Math.Min(LargeGigabytes, cliffs.Gigabytes)];
+        var results = await WithSitesAsync(sizes[0], MeasureLagAsync, MeasureCatchUpAsync, MeasureSwitchoverAsync);
         foreach (var gigabytes in sizes.Distinct())
-        {
-            using (var primary = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort))
-            {
-                await using var client = await primary.ConnectAsync();
-                await Documents.LoadAsync(client, Enumerable.Range(0, Documents.CountOf(gigabytes)),
-                    workspace.Interrupted);
-                using var backup = new Background(primary.Kvctl("backup", "run", _location, "--every", "1s"));
-                using var standby = StartStandby();
-                await using var copy = await standby.ConnectAsync();
-                if (results.Count == 0)
-                    results.AddRange(
-                    [
-                        await MeasureLagAsync(client, standby, copy), await MeasureCatchUpAsync(client, standby, copy),
-                        await MeasureSwitchoverAsync(client, primary, standby, copy),
-                    ]);
-                else results.Add(await MeasurePromotionAsync(standby, copy, gigabytes, DateTimeOffset.UtcNow));
-            }
-            if (results.Count == 3)
-            {
-                // The switchover has used up the first standby, so a second one follows the same backup.
-                using var standby = StartStandby();
-                await using var copy = await standby.ConnectAsync();
-                results.Add(await MeasurePromotionAsync(standby, copy, gigabytes, DateTimeOffset.MinValue));
-            }
-            Directory.Delete(_location, recursive: true);
-        }
+            results.AddRange(await WithSitesAsync(gigabytes, sites => MeasurePromotionAsync(sites, gigabytes)));
         return results;
     }
 
-    private async Task<TargetResult> MeasureLagAsync(KvClient client, LocalCluster standby, KvClient copy)
+    /// <summary>Starts a primary with data, its backup and an empty standby, and measures the rows in order.</summary>
+    private async Task<List<TargetResult>> WithSitesAsync(double gigabytes,
+        params Func<Sites, Task<TargetResult>>[] rows)
     {
-        using var follower = Follow(standby);
-        await AwaitAsync(copy, follower, DateTimeOffset.UtcNow);
-        var load = LoadDriver.RunOpenAsync(() => PutAsync(client), PutsPerSecond,
+        List<TargetResult> results = [];
+        using (var primary = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort))
+        {
+            await using var client = await primary.ConnectAsync();
+            await Documents.LoadAsync(client, Enumerable.Range(0, Documents.CountOf(gigabytes)), workspace.Interrupted);
+            using var backup = new Background(primary.Kvctl("backup", "run", _location, "--every", "1s"));
+            using var standby = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.SecondPort);
+            await using var copy = await standby.ConnectAsync();
+            foreach (var row in rows) results.Add(await row(new Sites(primary, client, backup, standby, copy)));
+        }
+        Directory.Delete(_location, recursive: true);
+        return results;
+    }
+
+    private async Task<TargetResult> MeasureLagAsync(Sites sites)
+    {
+        using var follower = Follow(sites);
+        await CatchUpAsync(sites, follower);
+        var load = LoadDriver.RunOpenAsync(() => PutAsync(sites.Client), PutsPerSecond,
             Task.Delay(_loadTime, workspace.Interrupted));
         List<double> lags = [];
-        do lags.Add((DateTimeOffset.UtcNow - (await AppliedAsync(copy))!.Value).TotalSeconds);
+        do lags.Add((DateTimeOffset.UtcNow - (await AppliedAsync(sites.Copy))!.Value).TotalSeconds);
         while (await Task.WhenAny(load, Task.Delay(PollInterval)) != load);
         (await load).RequireSuccess();
+        await AwaitAsync(sites, follower, DateTimeOffset.UtcNow);
         var p99 = lags.Order().ElementAt((int)(0.99 * lags.Count));
         return new($"a standby's lag beside {PutsPerSecond:N0} puts per second", $"{p99:N1} s at the p99", null,
             "at most 4 s", p99 <= 4);
     }
 
-    private async Task<TargetResult> MeasureCatchUpAsync(KvClient client, LocalCluster standby, KvClient copy)
+    private async Task<TargetResult> MeasureCatchUpAsync(Sites sites)
     {
         var before = _puts;
-        var load = await LoadDriver.RunClosedAsync(() => PutAsync(client), Callers,
+        var load = await LoadDriver.RunClosedAsync(() => PutAsync(sites.Client), Callers,
             Task.Delay(_loadTime / 2, workspace.Interrupted));
         var end = DateTimeOffset.UtcNow;
         // The backup stores the last writes meanwhile, so that the standby then runs alone.
         await Task.Delay(TimeSpan.FromSeconds(4), workspace.Interrupted);
         var clock = Stopwatch.StartNew();
-        using var follower = Follow(standby);
-        await AwaitAsync(copy, follower, end);
+        using var follower = Follow(sites);
+        await AwaitAsync(sites, follower, end);
         var (rate, primary) = ((_puts - before) / clock.Elapsed.TotalSeconds, load.RequireSuccess().PerSecond);
         return new($"a standby catches up with the puts of {Callers} callers",
             $"{rate:N0} against {primary:N0} per second, {rate / primary:N1} times as fast", null, "at least 1",
             rate >= primary);
     }
 
-    private async Task<TargetResult> MeasureSwitchoverAsync(KvClient client, LocalCluster primary, LocalCluster standby,
-        KvClient copy)
+    private async Task<TargetResult> MeasureSwitchoverAsync(Sites sites)
     {
-        var command = standby.Kvctl("standby", "switchover", _location, "--primary", primary.Endpoints[0]);
+        using var follower = Follow(sites);
+        await AwaitAsync(sites, follower, DateTimeOffset.UtcNow);
+        var command = sites.Standby.Kvctl("standby", "switchover", _location, "--primary", sites.Primary.Endpoints[0]);
         var (switchover, pause) = (Task.Run(command.Run), Stopwatch.StartNew());
-        while (!switchover.IsCompleted && await TryPutAsync(client)) pause.Restart();
-        while (!await TryPutAsync(copy)) await await Task.WhenAny(switchover, Task.Delay(PollInterval));
+        while (!switchover.IsCompleted && await TryPutAsync(sites.Client)) pause.Restart();
+        while (!await TryPutAsync(sites.Copy)) await await Task.WhenAny(switchover, Task.Delay(PollInterval));
         var seconds = pause.Elapsed.TotalSeconds;
         await switchover;
         return new("the pause of writes in a switchover", $"{seconds:N1} s", null, "at most 10 s", seconds <= 10);
     }
 
-    /// <summary>Promotes the standby as soon as it has the writes before the given time.</summary>
-    private async Task<TargetResult> MeasurePromotionAsync(LocalCluster standby, KvClient copy, double gigabytes,
-        DateTimeOffset applied)
+    private async Task<TargetResult> MeasurePromotionAsync(Sites sites, double gigabytes)
     {
-        using var follower = Follow(standby);
-        await AwaitAsync(copy, follower, applied);
+        using var follower = Follow(sites);
+        await CatchUpAsync(sites, follower);
+        // The primary is lost under load, so the promotion has to apply the last seconds.
+        (await LoadDriver.RunOpenAsync(() => PutAsync(sites.Client), PutsPerSecond,
+            Task.Delay(LastLoadTime, workspace.Interrupted))).RequireSuccess();
+        sites.Backup.Kill();
         var clock = Stopwatch.StartNew();
-        standby.Kvctl("standby", "promote", _location, "--yes").Run();
-        await PutAsync(copy);
+        sites.Standby.Kvctl("standby", "promote", _location, "--yes").Run();
+        await PutAsync(sites.Copy);
         var seconds = clock.Elapsed.TotalSeconds;
         return new($"from a promotion to the first write, with {gigabytes * 1000:N0} MB", $"{seconds:N1} s", null,
             "at most 5 s", seconds <= 5);
     }
 
-    private LocalCluster StartStandby() =>
-        LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.SecondPort);
+    private Background Follow(Sites sites) => new(sites.Standby.Kvctl("standby", "run", _location));
 
-    private Background Follow(LocalCluster standby) => new(standby.Kvctl("standby", "run", _location));
-
-    private async Task AwaitAsync(KvClient copy, Background follower, DateTimeOffset time)
+    /// <summary>Waits twice, because the standby is behind by the duration of the first wait.</summary>
+    private async Task CatchUpAsync(Sites sites, Background follower)
     {
-        while (!(await AppliedAsync(copy) > time))
+        await AwaitAsync(sites, follower, DateTimeOffset.UtcNow);
+        await AwaitAsync(sites, follower, DateTimeOffset.UtcNow);
+    }
+
+    private async Task AwaitAsync(Sites sites, Background follower, DateTimeOffset time)
+    {
+        while (!(await AppliedAsync(sites.Copy) > time))
         {
+            sites.Backup.RequireRunning();
             follower.RequireRunning();
             await Task.Delay(PollInterval, workspace.Interrupted);
         }
@@ -146,20 +149,38 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
         }
     }
 
+    private sealed record Sites(LocalCluster Primary, KvClient Client, Background Backup, LocalCluster Standby,
+        KvClient Copy);
+
     /// <summary>A command that runs until it is disposed.</summary>
-    private sealed class Background(Command command) : IDisposable
+    private sealed class Background : IDisposable
     {
-        private readonly Process _process = command.Start();
+        private readonly Command _command;
+        private readonly Process _process;
+        private readonly Task<string> _errors;
+
+        public Background(Command command)
+        {
+            (_command, _process) = (command, command.Start());
+            // A full pipe would block the command.
+            _process.BeginOutputReadLine();
+            _errors = _process.StandardError.ReadToEndAsync();
+        }
 
         public void RequireRunning()
         {
-            if (_process.HasExited) throw new BenchException($"{command} failed: {_process.StandardError.ReadToEnd()}");
+            if (_process.HasExited) throw new BenchException($"{_command} failed: {_errors.Result}");
+        }
+
+        public void Kill()
+        {
+            _process.Kill();
+            _process.WaitForExit();
         }
 
         public void Dispose()
         {
-            _process.Kill();
-            _process.WaitForExit();
+            Kill();
             _process.Dispose();
         }
     }
