@@ -240,6 +240,14 @@ groups:
         annotations:
           summary: "The standby is more than five minutes behind, or has no full backup."
           runbook: docs/operating/monitoring.md#kvstorestandbybehind
+      - alert: KvStoreStandbyLosesHistory
+        # The first part fires before pruning can overtake the follower. The second fires while the standby loads
+        # another full backup, which also happens after a gap, or after pruning without a retention period.
+        expr: min(kvstore_standby_lag_seconds) > 0.8 * max(kvstore_standby_retention_seconds > 0) and min(kvstore_standby_applied_timestamp_seconds) > 0 or max(kvstore_standby_applied_timestamp_seconds) == 0 and max(max_over_time(kvstore_standby_applied_timestamp_seconds[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes that the standby still needs are about to be pruned from the backup, or are gone."
+          runbook: docs/operating/monitoring.md#kvstorestandbyloseshistory
       - alert: KvStoreBackupHoldsHistory
         expr: max by (backup) (kvstore_backup_held_bytes / ignoring (backup, range) group_left kvstore_backup_held_bytes_max) > 0.5
         for: 1m

@@ -41,7 +41,7 @@ public sealed class KvStandby
         options ??= new KvStandbyOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Delay, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Delay, KvPruneOptions.KeepForMax);
-        return new Follower(_site, backup.ToFollowed(), options, _time, _notices).RunAsync(cancellationToken);
+        return new StandbyFollower(_site, backup.ToFollowed(), options, _time, _notices).RunAsync(cancellationToken);
     }
 
     /// <summary>
@@ -82,7 +82,10 @@ public sealed class KvStandby
         new Switchover(_site, _time, _notices, PauseAsync)
             .AbortAsync(primary is null ? null : SiteOf(primary), cancellationToken);
 
-    /// <summary>Compares the keys of the standby and its primary at one point in time. Both keep running.</summary>
+    /// <summary>
+    /// Compares the keyspaces, indexes and users of the standby and its primary, and then their keys at one point in
+    /// time. Both keep running.
+    /// </summary>
     /// <param name="backup">The location that the standby follows.</param>
     /// <param name="primary">A client of the primary.</param>
     /// <param name="timeout">How long to wait for the standby to reach the primary's current state.</param>
@@ -108,7 +111,7 @@ public sealed class KvStandby
             _time, cancellationToken).ConfigureAwait(false);
 
     private Site SiteOf(IKvClient client) =>
-        new(new ConnectedCluster(client), client.Cluster.Standby, new ConnectedKeyspaces(client, _time, _notices));
+        new(new ConnectedCluster(client), client.Cluster.Standby, new ConnectedChanges(client, _time, _notices));
 
     private Task PauseAsync(CancellationToken cancellationToken) => Task.Delay(PollInterval, _time, cancellationToken);
 }

@@ -23,4 +23,7 @@ internal static class CallHeaders
 
     /// <summary>Request header of a call about one node: the id of the node to which the call is forwarded.</summary>
     public const string Node = "kvstore-node";
+
+    /// <summary>Request header: the fence of the standby's follower that makes the call, in decimal.</summary>
+    public const string FollowerFence = "kvstore-follower-fence";
 }

@@ -82,7 +82,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
 
     public CommandResult Apply(GroupCommand command)
     {
-        if (RefusedWrites.Check(entry, command) is { } closed) return closed;
+        if (RefusedWrites.Check(entry, command, _map) is { } closed) return closed;
         switch (command.CommandCase)
         {
             case GroupCommand.CommandOneofCase.OpenSession:
@@ -181,8 +181,6 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta) return Refused;
         var mismatch = new CommandResult(CommandStatus.Mismatch, default);
-        if (RefusedWrites.CheckUsers(_map, command) is { } closed)
-            return entry.Refuse(CommandStatus.FailedPrecondition, default, closed);
         if (command.Identity is null && command.Revision != _users.State.Revision) return mismatch;
         if (command.Revocations is { } list)
         {

@@ -41,11 +41,13 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await source.Keyspace("orders").PutAsync("old", "1");
         await source.PutAsync("user/1", """{"email":"ada"}""");
         await source.Indexes.CreateAsync(new("user/", "email", new KvIndexField("/email")) { IsUnique = true });
+        await source.Indexes.CreateAsync(new("user/", "dropped", new KvIndexField("/email")));
         var backup = RunAsync(_primary, "backup", "run", _backups, "--every", "200ms");
         var follower = RunAsync(_standby, "standby", "run", _backups);
         await Patiently.UntilAsync(async () => (await copy.Cluster.MapAsync()).Role?.AppliedUntil is not null,
             "the full backup is loaded");
 
+        await source.Indexes.DropAsync("user/", "dropped");
         await source.Keyspaces.DropAsync("orders");
         await source.Keyspaces.CreateAsync("orders", new() { QuotaBytes = 1000 });
         await source.Keyspace("orders").PutAsync("new", "2");
@@ -55,6 +57,7 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
             .Any(keyspace => keyspace is { Name: "orders", QuotaBytes: 1000 }), "the keyspace is replaced");
         Assert.Contains("\"differences\":0", (await BothAsync("verify", "-o", "json")).Replace(" ", ""),
             StringComparison.Ordinal);
+        Assert.Equal("email", Assert.Single(await copy.Indexes.ListAsync()).Definition.Name);
         await AssertRefusesEverythingAsync(copy);
 
         // The application's one address leads to the primary, and to the standby after the switchover.
@@ -68,7 +71,9 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await application.PutAsync("user/2", """{"email":"bob"}""");
 
         await BothAsync("switchover");
-        Assert.Equal(KvIndexState.Ready, (await copy.Indexes.DescribeAsync("user/", "email")).State);
+        var duplicate = await Assert.ThrowsAsync<KvPreconditionFailedException>(
+            () => copy.PutAsync("user/3", """{"email":"ada"}""").AsTask());
+        Assert.Equal(KvErrorReason.UniqueViolation, duplicate.Reason);
         await AssertRefusedAsync(() => source.Keyspaces.CreateAsync("late"));
         await AssertRefusedAsync(() => application.PutAsync("refused", "1").AsTask());
         Volatile.Write(ref target, _standby.Endpoints[0]);
@@ -93,6 +98,11 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
     private async Task AssertRefusesEverythingAsync(KvClient copy)
     {
         await AssertRefusedAsync(() => copy.DeleteAsync("user/1").AsTask());
+        await AssertRefusedAsync(() => copy.Keyspaces.DropAsync("orders"));
+        await AssertRefusedAsync(() => copy.Cluster.SpreadPrefixAsync("user/"));
+        await AssertRefusedAsync(() => copy.Cluster.PrepareRestoreAsync(1, []));
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(
+            () => copy.Cluster.Standby.WithFence(1).Keyspaces.CreateAsync("stale"));
         await AssertRefusedAsync(() => copy.Locks.AcquireAsync("leader"));
         await AssertRefusedAsync(() => copy.Indexes.BeginCreateAsync(new("user/", "other", new KvIndexField("/a"))));
         await AssertRefusedAsync(() => copy.Transaction().AcrossRanges()

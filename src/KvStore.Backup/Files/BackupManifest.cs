@@ -35,6 +35,10 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>The definitions of the keyspaces. Absent in format 1.</summary>
     public KeyspaceSet? Definitions { get; init; }
 
+    /// <summary>The clusters that the source has replaced by a promotion, newest first. Absent if none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<string>? PredecessorIds { get; init; }
+
     /// <summary>The requested keyspaces that were unavailable. Only a partial backup has this field.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public List<string>? MissingKeyspaces { get; init; }

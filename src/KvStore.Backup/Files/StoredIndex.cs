@@ -1,3 +1,4 @@
+using System.Text.Json;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 
@@ -16,6 +17,9 @@ internal sealed record StoredIndex(string Prefix, string Name, List<StoredIndexF
     /// <summary>Returns the definition for records that are restored under the given prefix.</summary>
     public KvIndexDefinition ToDefinition(KvBytes prefix) =>
         new(prefix, Name, [.. Fields.Select(field => field.ToField())]) { IsUnique = Unique };
+
+    /// <summary>Returns a text that is equal for equal definitions.</summary>
+    public string ToJson() => JsonSerializer.Serialize(this, BackupJson.Default.StoredIndex);
 
     public bool IsWellFormed() => Fields.TrueForAll(field => field is not null && field.IsWellFormed());
 }

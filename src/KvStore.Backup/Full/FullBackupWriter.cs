@@ -119,6 +119,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, definitions, userKey, time,
                 notices, cancellationToken).ConfigureAwait(false);
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
+        if (map.Role?.PredecessorIds is [_, ..] predecessors) backup.RecordPredecessors(predecessors);
         try
         {
             var isOneSnapshot = ClusterFeature.Snapshots.IsEnabledAt(map.ClusterVersion)

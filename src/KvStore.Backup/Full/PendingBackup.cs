@@ -152,6 +152,8 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>Records the leases of the snapshot, before any range is read.</summary>
     public void RecordLeases(BackupFile file) => _manifest = _manifest with { Files = [.. _manifest.Files, file] };
 
+    public void RecordPredecessors(IEnumerable<string> ids) => _manifest = _manifest with { PredecessorIds = [.. ids] };
+
     /// <summary>Writes the manifest, after all ranges are complete.</summary>
     /// <exception cref="KvBackupException">A file that was stored earlier has disappeared.</exception>
     public async Task<StoredBackup> FinishAsync(IEnumerable<BackupFile> otherFiles, List<ulong> newestLeases,

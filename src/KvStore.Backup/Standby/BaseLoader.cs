@@ -17,7 +17,8 @@ internal sealed class BaseLoader(RoleClaim claim, StandbyWriter writer, Followed
             window.First, full.Definitions!, window.Last.Ranges.Max(range => range.Through),
             [.. full.KnownLeases.Select(lease => lease.Value)])
         {
-            Obsolete = [.. (created ?? []).Union(previous?.Obsolete ?? [])],
+            Obsolete = [.. (created ?? []).Union(previous?.Obsolete ?? [])], Predecessors = full.PredecessorIds,
+            RetentionSeconds = window.Last.PromisedSeconds,
         };
     }
 
@@ -69,9 +70,9 @@ internal sealed class BaseLoader(RoleClaim claim, StandbyWriter writer, Followed
         }
         // The standby's revisions are its own. Starting above the source's makes it refuse a watch that resumes at a
         // revision of the source.
-        await cluster.PrepareRestoreAsync(position.Revision, position.Leases.Select(id => new KvLeaseId(id)),
-            cancellationToken).ConfigureAwait(false);
-        await claim.Site.Keyspaces.DefineAsync(RestoredKeyspace.At(null, full, []), cancellationToken)
+        await claim.Site.Changes.PrepareRestoreAsync(claim.Role.Fence, position.Revision,
+            position.Leases.Select(id => new KvLeaseId(id)), cancellationToken).ConfigureAwait(false);
+        await claim.Site.Changes.DefineAsync(claim.Role.Fence, RestoredKeyspace.At(null, full, []), cancellationToken)
             .ConfigureAwait(false);
         return await claim.SaveAsync(position with { Stage = StandbyStage.Loading }, cancellationToken)
             .ConfigureAwait(false);

@@ -32,7 +32,7 @@ internal sealed class LogApplier(RoleClaim claim, StandbyWriter writer, Followed
     public async Task<bool> StepAsync(long limit, CancellationToken cancellationToken)
     {
         var position = await claim.DropObsoleteAsync(claim.Position!, cancellationToken).ConfigureAwait(false);
-        var log = backup.LogOf(position);
+        var (log, isRepeated) = (backup.LogOf(position), position.Begun > position.Applied);
         var needed = Math.Max(position.Applied + 1, position.Begun);
         var wanted = Math.Max(limit, Math.Max(position.From, position.Begun));
         var last = await ReadAheadAsync(log, position, needed, wanted, cancellationToken).ConfigureAwait(false);
@@ -50,30 +50,43 @@ internal sealed class LogApplier(RoleClaim claim, StandbyWriter writer, Followed
         position = await claim.SaveAsync(position with { Begun = target, Read = last.Number }, cancellationToken)
             .ConfigureAwait(false);
         var (before, unfinished, users) = (position.Keyspaces, default(long?), default(byte[]));
-        for (var number = position.Segment; number <= last.Number; number++)
+        var writing = Task.CompletedTask;
+        try
         {
-            var (segment, content) =
-                loaded.Count > 0 ? loaded.Dequeue() : await LoadAsync(number).ConfigureAwait(false);
-            var lines = content is null ? new SegmentLines()
-                : SegmentLines.ReadBetween(content, key, segment, position.Applied, target);
-            (position, var isPostponed) =
-                await FollowKeyspacesAsync(position, segment, lines, cancellationToken).ConfigureAwait(false);
-            var known = segment.Definitions!.Live.Where(position.Keyspaces.Has).Select(each => each.Name).ToHashSet();
-            await writer.WriteAsync(lines.Writes.Values.Where(write => known.Contains(write.Keyspace)), lines.Leases,
-                cancellationToken).ConfigureAwait(false);
-            if (lines.HasLater || isPostponed) unfinished ??= number;
-            users = lines.Users ?? users;
+            for (var number = position.Segment; number <= last.Number; number++)
+            {
+                // Each segment is read and parsed while the previous one is being written.
+                var (segment, content) =
+                    loaded.Count > 0 ? loaded.Dequeue() : await LoadAsync(number).ConfigureAwait(false);
+                var lines = content is null ? new SegmentLines()
+                    : SegmentLines.ReadBetween(content, key, segment, position.Applied, target);
+                await writing.ConfigureAwait(false);
+                (position, var isPostponed) =
+                    await FollowKeyspacesAsync(position, segment, lines, cancellationToken).ConfigureAwait(false);
+                var known =
+                    segment.Definitions!.Live.Where(position.Keyspaces.Has).Select(each => each.Name).ToHashSet();
+                writing = writer.WriteAsync(lines.Writes.Values.Where(write => known.Contains(write.Keyspace)),
+                    lines.Leases, cancellationToken);
+                if (lines.HasLater || isPostponed) unfinished ??= number;
+                users = lines.Users ?? users;
+            }
+        }
+        finally
+        {
+            await writing.ConfigureAwait(false);
         }
 
         var live = position.Keyspaces.Live.ConvertAll(own => last.Definitions!.Live.Find(own.IsSame) ?? own);
         var keyspaces = position.Keyspaces with { Live = live };
-        if (!KeyspaceSet.AreEqual(keyspaces, before))
+        // An interrupted step may have applied definitions that the source has since undone.
+        if (isRepeated || !KeyspaceSet.AreEqual(keyspaces, before))
             await DefineAsync(live, cancellationToken).ConfigureAwait(false);
         await writer.WriteUsersAsync(position, users, cancellationToken).ConfigureAwait(false);
         await claim.SaveAsync(position with
         {
             Applied = target, Segment = unfinished ?? last.Number + 1, Keyspaces = keyspaces,
             Revision = Math.Max(position.Revision, last.Ranges.Max(range => range.Through)),
+            RetentionSeconds = last.PromisedSeconds,
         }, cancellationToken).ConfigureAwait(false);
         BlockedAt = end;
         return true;
@@ -143,6 +156,6 @@ internal sealed class LogApplier(RoleClaim claim, StandbyWriter writer, Followed
     }
 
     private Task DefineAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
-        claim.Site.Keyspaces.DefineAsync(keyspaces.ConvertAll(keyspace => new RestoredKeyspace(keyspace, [], null)),
-            cancellationToken);
+        claim.Site.Changes.DefineAsync(claim.Role.Fence,
+            keyspaces.ConvertAll(keyspace => new RestoredKeyspace(keyspace, [], null)), cancellationToken);
 }

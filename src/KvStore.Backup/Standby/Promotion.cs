@@ -1,4 +1,5 @@
 using KvStore.Backup.Catalog;
+using KvStore.Backup.Continuous;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Standby;
@@ -75,11 +76,6 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
     {
         var position = await claim.DropObsoleteAsync(claim.Position!, cancellationToken).ConfigureAwait(false);
         var point = DateTimeOffset.FromUnixTimeSeconds(position.Applied);
-        var map = await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        if (position.Keyspaces.Live.Find(live => !map.Keyspaces.Any(own => own.Name == live.Name && !own.IsDropping))
-            is { } lost)
-            throw new KvBackupException(KvBackupError.Failed, $"the keyspace '{lost.Name}' was dropped on the standby. "
-                + "Set up a new standby, or create the keyspace to continue without its keys.");
         if (position.Begun > position.Applied)
             notices.Warn($"the cluster may have parts of transactions from {RecoveryPoints.Format(point)} on");
         position = position with { Stage = StandbyStage.Final, ClosedFence = closed?.Fence ?? 0 };
@@ -100,13 +96,17 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
                 notices.Warn($"{backup.Path} has no marker, so the old primary's backup will not stop: {e.Message}");
             }
         }
-        await site.Cluster.PrepareRestoreAsync(position.Revision, leases, cancellationToken).ConfigureAwait(false);
-        await site.Keyspaces.DeclareIndexesAsync(position.Keyspaces.Live, cancellationToken).ConfigureAwait(false);
+        await site.Changes.PrepareRestoreAsync(claim.Role.Fence, position.Revision, leases, cancellationToken)
+            .ConfigureAwait(false);
+        var predecessors = closed?.PredecessorIds ?? position.Predecessors ?? [];
         await claim.ReplaceAsync(claim.Role with
         {
             Kind = KvClusterRoleKind.Primary, Position = closed is null ? default : claim.Role.Position,
-            PredecessorIds = [.. (closed?.PredecessorIds ?? []).Prepend(source).Take(PredecessorsMax)],
+            PredecessorIds = [.. predecessors.Prepend(source).Take(PredecessorsMax)],
         }, time, cancellationToken).ConfigureAwait(false);
+        if (position.Keyspaces.Live.Exists(keyspace => keyspace.Indexes is not null))
+            notices.Warn("the indexes are being built. Until then, their queries fail and unique ones accept no new "
+                + "value; kvctl index list shows the progress");
         return point;
     }
 
@@ -127,6 +127,12 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         var reached = $"the log ends at {RecoveryPoints.Format(position.Applied)}";
         if (limit != long.MaxValue)
             throw new KvBackupException(KvBackupError.Failed, $"{reached}, before the recovery point");
+        // Listing the segments takes time in proportion to their number, so it needs a sign that the backup continues.
+        var folders = await LogFolder.ListAllAsync(location.Storage, cancellationToken).ConfigureAwait(false);
+        if (folders.TrueForAll(log => string.CompareOrdinal(log.Files.Name, position.Log) <= 0)
+            && !await location.LogOf(position).HasAsync(applier.Last!.Number + 2, cancellationToken)
+                .ConfigureAwait(false))
+            return;
         var backups = await BackupCatalog.ReadAsync(location.Storage, cancellationToken).ConfigureAwait(false);
         var logs = await LogCatalog.ReadAsync(location.Storage, backups.Finished, cancellationToken)
             .ConfigureAwait(false);

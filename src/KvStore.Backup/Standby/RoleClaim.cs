@@ -96,12 +96,10 @@ internal sealed class RoleClaim
     public async Task<StandbyPosition> DropObsoleteAsync(StandbyPosition position, CancellationToken cancellationToken)
     {
         if (position.Obsolete is not [_, ..] names) return position;
-        // The save proves that the map is older than any later claim, so a replaced follower cannot drop a new keyspace
-        // of the same name.
-        var map = await Site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         await SaveAsync(position, cancellationToken).ConfigureAwait(false);
+        var map = await Site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in map.Keyspaces.Where(keyspace => names.Contains(keyspace.Name)))
-            await Site.Keyspaces.DropAsync(keyspace, cancellationToken).ConfigureAwait(false);
+            await Site.Changes.DropAsync(Role.Fence, keyspace, cancellationToken).ConfigureAwait(false);
         return await SaveAsync(position with { Obsolete = null }, cancellationToken).ConfigureAwait(false);
     }
 }

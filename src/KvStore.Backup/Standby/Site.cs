@@ -4,4 +4,4 @@ using KvStore.Client.Standby;
 namespace KvStore.Backup.Standby;
 
 /// <summary>The calls to one of the two clusters. Tests implement them on a simulated cluster.</summary>
-internal sealed record Site(IBackupCluster Cluster, IKvStandby Calls, IStandbyKeyspaces Keyspaces);
+internal sealed record Site(IBackupCluster Cluster, IKvStandby Calls, IFencedChanges Changes);

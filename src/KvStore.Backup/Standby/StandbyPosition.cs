@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using KvStore.Backup.Files;
 using KvStore.Client.Standby;
 
@@ -39,9 +40,19 @@ internal sealed record StandbyPosition(string Backup, string Log, long From, lon
     /// <summary>The fence under which a switchover has closed and drained the primary, or zero.</summary>
     public ulong ClosedFence { get; init; }
 
+    /// <summary>The clusters that the source has replaced, newest first.</summary>
+    public List<string>? Predecessors { get; init; }
+
+    /// <summary>The retention period of the log, or zero if it has none.</summary>
+    public long RetentionSeconds { get; init; }
+
     public bool IsDelayed { get; init; }
 
     public bool OmitsUsers { get; init; }
+
+    /// <summary>A backup of only some keyspaces has no users.</summary>
+    [JsonIgnore]
+    public bool CopiesUsers => !OmitsUsers && Keyspaces.IsComplete;
 
     /// <summary>Returns the position of a cluster, or null if no follower has chosen a full backup yet.</summary>
     public static StandbyPosition? Of(KvClusterRole role) => role.Position.Length == 0 ? null
@@ -50,6 +61,7 @@ internal sealed record StandbyPosition(string Backup, string Log, long From, lon
     public KvClusterRole StoreIn(KvClusterRole role) => role with
     {
         Position = JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.StandbyPosition),
+        CopiesUsers = CopiesUsers, Retention = TimeSpan.FromSeconds(RetentionSeconds),
         AppliedUntil = Stage >= StandbyStage.Following && Applied >= From
             ? DateTimeOffset.FromUnixTimeSeconds(Applied) : null,
     };

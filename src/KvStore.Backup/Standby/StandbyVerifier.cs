@@ -37,9 +37,10 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
             await pause(cancellationToken).ConfigureAwait(false);
             role = await standby.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
         }
-        var start = Promotion.RequirePromotable(role);
+        Promotion.RequirePromotable(role);
         if ((await primary.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterId != role.SourceClusterId)
             throw new KvBackupException(KvBackupError.Failed, "the cluster is not a standby of the given primary");
+        var start = await CompareDefinitionsAsync(primary, timeout, cancellationToken).ConfigureAwait(false);
         var scope = PrimarySnapshot.ScopeOf(start.Keyspaces.Live);
         await using var primaryHold = await HoldAsync(primary).ConfigureAwait(false);
         await using var standbyHold = await HoldAsync(standby).ConfigureAwait(false);
@@ -63,6 +64,28 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
                 .OrderBy(taken => RangeBounds.Of(taken.Range).Start, StringComparer.Ordinal).ToAsyncEnumerable()
                 .SelectMany(taken => cluster.ReadRangeAsync(taken.Range, taken.Revision, default, cancellationToken))
                 .SelectMany(part => part.Entries);
+    }
+
+    /// <summary>
+    /// Definitions have no snapshots, so one counts as different if the follower does not make it equal in time.
+    /// </summary>
+    /// <returns>The position at the last comparison.</returns>
+    private async Task<StandbyPosition> CompareDefinitionsAsync(Site primary, TimeSpan timeout,
+        CancellationToken cancellationToken)
+    {
+        List<KvStandbyDifference>? lasting = null;
+        for (var started = time.GetTimestamp(); ; await pause(cancellationToken).ConfigureAwait(false))
+        {
+            var position =
+                Promotion.RequirePromotable(await standby.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false));
+            var found = await DefinitionComparison.RunAsync(primary, standby, position, cancellationToken)
+                .ConfigureAwait(false);
+            lasting = found.FindAll(each => lasting?.Exists(other => other.Definition == each.Definition) ?? true);
+            if (lasting.Count > 0 && time.GetElapsedTime(started) < timeout) continue;
+            _differences += lasting.Count;
+            _examples.AddRange(lasting.Take(ExamplesMax));
+            return position;
+        }
     }
 
     private async Task<(StandbyPosition, IReadOnlyList<KvRangeRevision>)> AwaitFollowerAsync(StandbyPosition start,

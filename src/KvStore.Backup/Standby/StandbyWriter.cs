@@ -65,14 +65,15 @@ internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
     public async Task WriteUsersAsync(StandbyPosition position, byte[]? users, CancellationToken cancellationToken)
     {
         if (position.OmitsUsers || users is null or [] || users.AsSpan().SequenceEqual(_users)) return;
-        // The import carries no fence, so confirm the claim first.
-        await claim.SaveAsync(position, cancellationToken).ConfigureAwait(false);
         try
         {
-            await claim.Site.Calls.ReplaceUsersAsync(users, cancellationToken).ConfigureAwait(false);
+            await claim.Site.Changes.ReplaceUsersAsync(claim.Role.Fence, users, cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (KvException e) when (!e.IsTransient)
         {
+            // If the cause is a lost claim, the save reports that instead.
+            await claim.SaveAsync(position, cancellationToken).ConfigureAwait(false);
             throw new KvBackupException(KvBackupError.Failed,
                 $"the users cannot be copied to the standby (kvctl: omit them with --without-users): {e.Message}", e);
         }

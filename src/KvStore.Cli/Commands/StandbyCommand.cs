@@ -112,15 +112,19 @@ internal static class StandbyCommand
     {
         var (primary, wait) = (Primary(isRequired: true), Wait());
         var command = CommandBuilder.New("verify",
-            "Compares all keys of a standby and its primary at one point in time. Exits with code 4 if they differ.",
+            "Compares the keys, keyspaces, indexes and users of a standby and its primary. Exits with code 4 if they "
+            + "differ.",
             "kvctl standby verify backups --endpoints 127.0.0.1:7111 --primary 127.0.0.1:7101");
         return WithBackup(builder, command, [primary, wait], async (parsed, context, _, standby, backup, token) =>
         {
             var timeout = Durations.Parse(parsed.GetValue(wait)!, wait.Name, TimeSpan.FromDays(1));
             await using var source = await (context with { Endpoints = parsed.GetValue(primary)! }).ConnectAsync(token);
             var result = await standby.VerifyAsync(backup!, source, timeout, token);
-            foreach (var (keyspace, key, description) in result.Examples)
-                context.Console.Error.WriteLine($"kvctl: the key {context.Show(key)} of '{keyspace}' {description}");
+            foreach (var each in result.Examples)
+            {
+                var subject = each.Definition ?? $"key {context.Show(each.Key)} of '{each.Keyspace}'";
+                context.Console.Error.WriteLine($"kvctl: the {subject} {each.Description}");
+            }
             context.Print(CommandOutput.One(("time", BackupCommand.Format(result.Time)), ("keys", result.Keys),
                 ("differences", result.Differences)));
             return result.Differences == 0 ? ExitCode.Ok : ExitCode.CompareFailed;

@@ -1,5 +1,7 @@
+using System.Globalization;
 using Grpc.Core;
 using KvStore.Client.Internal.Telemetry;
+using KvStore.Protocol;
 
 namespace KvStore.Client.Internal;
 
@@ -58,9 +60,11 @@ internal sealed class RetryingCalls(KvClient client)
             try
             {
                 telemetry?.Attempt(address);
+                var headers = telemetry?.Headers;
+                if (client.FollowerFence is > 0 and var fence)
+                    (headers ??= []).Add(CallHeaders.FollowerFence, fence.ToString(CultureInfo.InvariantCulture));
                 var options =
-                    new CallOptions(telemetry?.Headers, DateTime.UtcNow + (left < most ? left : most),
-                        cancellationToken);
+                    new CallOptions(headers, DateTime.UtcNow + (left < most ? left : most), cancellationToken);
                 return await send(InvokerTo(address), options).ConfigureAwait(false);
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException

@@ -42,6 +42,8 @@ internal sealed class StandbyCalls(KvClient client) : IKvStandby
             cancellationToken);
     }
 
+    public IKvClient WithFence(ulong fence) => client.WithFollowerFence(fence);
+
     public Task ReplaceUsersAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default)
     {
         var request = new ExportedUsers { Content = ByteString.CopyFrom(exported.Span), Replaces = true };
@@ -49,6 +51,11 @@ internal sealed class StandbyCalls(KvClient client) : IKvStandby
             (node, options) => new Protocol.V1.Users.UsersClient(node).ImportAsync(request, options),
             cancellationToken);
     }
+
+    public async Task<IReadOnlyDictionary<string, string>> DigestUsersAsync(
+        CancellationToken cancellationToken = default) => (await CallAsync("digest_users",
+        (node, options) => new Protocol.V1.Users.UsersClient(node).ExportAsync(new() { DigestsOnly = true }, options),
+        cancellationToken).ConfigureAwait(false)).Digests;
 
     private Task<T> CallAsync<T>(string operation, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken) =>

@@ -33,8 +33,21 @@ public interface IKvStandby
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Imports exported users and roles, and deletes all others. The calling user and its roles are kept. The call
+    /// Returns a view of the client with which a follower changes a standby's keyspaces, indexes and users, and
+    /// prepares the restore. These calls fail with <see cref="KvPreconditionFailedException"/> once the role has a
+    /// greater fence.
+    /// </summary>
+    IKvClient WithFence(ulong fence);
+
+    /// <summary>
+    /// Imports exported users and roles, and deletes all others except the calling user and its roles. The call
     /// requires the permission to administer users.
     /// </summary>
     Task ReplaceUsersAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Returns a digest of each user, role, issuer and revocation, under a name such as <c>user 'ada'</c>. A copy in
+    /// another cluster has the same digest. The call requires the permission to make backups.
+    /// </summary>
+    Task<IReadOnlyDictionary<string, string>> DigestUsersAsync(CancellationToken cancellationToken = default);
 }

@@ -25,6 +25,12 @@ public sealed record KvClusterRole
     /// </summary>
     public DateTimeOffset? AppliedUntil { get; init; }
 
+    /// <summary>Whether the follower copies the users, so that the standby refuses other changes to them.</summary>
+    public bool CopiesUsers { get; init; }
+
+    /// <summary>The retention period of the backup that the standby follows, or zero if it has none.</summary>
+    public TimeSpan Retention { get; init; }
+
     /// <summary>A number that increases when the kind changes or another process takes over.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong Fence { get; init; }
@@ -41,7 +47,8 @@ public sealed record KvClusterRole
     {
         Kind = (KvClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, Position = role.Position.Memory,
         SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
-        PredecessorIds = [.. role.PredecessorIds],
+        PredecessorIds = [.. role.PredecessorIds], CopiesUsers = role.CopiesUsers,
+        Retention = TimeSpan.FromSeconds((double)role.RetentionSeconds),
         AppliedUntil = role.AppliedSecond == 0 ? null : DateTimeOffset.FromUnixTimeSeconds((long)role.AppliedSecond),
     };
 
@@ -49,6 +56,7 @@ public sealed record KvClusterRole
     {
         Kind = (ClusterRoleKind)Kind, Fence = Fence, Step = Step, Position = ByteString.CopyFrom(Position.Span),
         SourceClusterId = SourceClusterId, SuccessorClusterId = SuccessorClusterId, PredecessorIds = { PredecessorIds },
-        AppliedSecond = (ulong)(AppliedUntil?.ToUnixTimeSeconds() ?? 0),
+        AppliedSecond = (ulong)(AppliedUntil?.ToUnixTimeSeconds() ?? 0), CopiesUsers = CopiesUsers,
+        RetentionSeconds = (uint)Math.Clamp(Retention.TotalSeconds, 0, uint.MaxValue),
     };
 }

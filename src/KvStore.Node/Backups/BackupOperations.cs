@@ -103,13 +103,19 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
                 ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through, asked.bytesMax)),
             AwaitedKeys.None, cancellationToken);
 
-    public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
+    public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline, ulong followerFence = 0)
     {
         RequireAtMost("number", number, CounterLimits.StartAboveMax);
         RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
         var map = Require(ClusterFeature.Restoring);
-        var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
+        var command = new GroupCommand
+        {
+            StartAbove = new() { Number = number, LeaseNumber = leaseNumber, FollowerFence = followerFence },
+        };
         var results = await ProposeToAllAsync(map.Groups.Select(group => group.Id), command, deadline);
+        if (results.Find(result => result.Status == CommandStatus.FailedPrecondition) is { Response: not null } refused)
+            throw new NodeException(
+                NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, refused, refused.DescribeRefusal()));
         // Make the caller retry if a range is moving or has moved. The range may have missed the command by moving from
         // a group that had not applied it yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))

@@ -1,8 +1,10 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
@@ -41,16 +43,9 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             throw Error(NodeErrorCode.InvalidArgument, "next: expected a greater fence and step 0, or the next step");
         if (Map.Role is { } known && known.Fence == next.Fence && known.Kind != next.Kind)
             throw Error(NodeErrorCode.InvalidArgument, "next: another kind requires a greater fence");
+        if (next.Kind == ClusterRoleKind.Primary) await CopyIndexesAsync(deadline);
         await CallAsync([(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { SetRole = change } })], deadline);
-        if (next.Step > 0) return;
-        // A group that is added later gets the role with its first range, from the map or from one of these groups.
-        var adopt = new GroupCommand { AdoptRole = GroupRole.Of(next) };
-        for (var informed = new HashSet<GroupId>(); ;)
-        {
-            var groups = (await NewestMapAsync(deadline)).Groups.Select(group => group.Id).Where(informed.Add).ToList();
-            if (groups.Count == 0) return;
-            await CallAsync(groups.Select(group => (group, adopt)), deadline);
-        }
+        if (next.Step == 0) await CallAllAsync((_, _) => [new() { AdoptRole = GroupRole.Of(next) }], deadline);
     }
 
     /// <summary>Writes records to their ranges. If it fails, some ranges may have been written.</summary>
@@ -96,6 +91,30 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
         var revision = (await AskAsync(completed => calls.ReadMapRevision(deadline, completed))).Revision.Value;
         return await waits.WaitAsync(() => replicas.View.Map?.Revision >= revision, deadline) ? Map
             : throw Error(NodeErrorCode.Unavailable, "this node has not received the newest cluster map in time");
+    }
+
+    /// <summary>
+    /// Gives the groups the unique indexes before they open. Their leaders copy them too, but a write could come first.
+    /// </summary>
+    private Task CopyIndexesAsync(MonotonicTime deadline) => CallAllAsync((map, group) => map.Indexes
+        .Where(index => index.RefusesNewValues && group != GroupId.Meta).Select(index => index.Definition.KeyspaceId)
+        .Distinct().Select(id => new GroupCommand { SetIndexes = IndexCopies.Of(map, new KeyspaceId(id)) }), deadline);
+
+    /// <summary>
+    /// Proposes commands to every group. A group that is added later gets their effect with its first range, from the
+    /// map or from one of these groups.
+    /// </summary>
+    private async Task CallAllAsync(Func<ClusterMap, GroupId, IEnumerable<GroupCommand>> commandsFor,
+        MonotonicTime deadline)
+    {
+        for (var informed = new HashSet<GroupId>(); ;)
+        {
+            var map = await NewestMapAsync(deadline);
+            var commands = map.Groups.Select(group => group.Id).Where(informed.Add)
+                .SelectMany(group => commandsFor(map, group), (group, command) => (group, command)).ToList();
+            if (commands.Count == 0) return;
+            await CallAsync(commands, deadline);
+        }
     }
 
     /// <summary>Proposes all commands at once, and throws the first failure.</summary>

@@ -29,8 +29,8 @@ public sealed class HandOffOperations
 
     /// <summary>Records in the cluster map that ranges may be split inside a prefix.</summary>
     /// <exception cref="NodeException">The map forbids it, or the meta group did not answer.</exception>
-    public Task SpreadAsync(SpreadPrefix spread, MonotonicTime deadline) =>
-        ChangeMapAsync(new ChangeClusterMap { SpreadPrefix = spread }, deadline);
+    public Task SpreadAsync(SpreadPrefix spread, MonotonicTime deadline, ulong followerFence = 0) =>
+        ChangeMapAsync(new ChangeClusterMap { SpreadPrefix = spread, FollowerFence = followerFence }, deadline);
 
     private async Task<ulong> ChangeMapAsync(ChangeClusterMap change, MonotonicTime deadline)
     {
@@ -39,8 +39,8 @@ public sealed class HandOffOperations
             CallRetry.UntilAnswered, (_, result, error) =>
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
-                else done.SetException(new NodeException(error ?? new NodeError(
-                    NodeErrorCode.FailedPrecondition, result.DescribeRefusal())));
+                else done.SetException(new NodeException(error ?? NodeError.OfRefusal(
+                    NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal())));
             });
         return await done.Task;
     }

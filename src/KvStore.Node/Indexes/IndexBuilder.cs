@@ -37,8 +37,7 @@ internal sealed class IndexBuilder(ReplicaRegistry replicas, GroupCalls calls, K
     /// <summary>The cluster map, or null unless this node should build indexes. A standby builds none.</summary>
     private ClusterMap? LeaderMap => replicas.View.Find(GroupId.Meta) is { View.IsLeader: true, StoppedReason: null }
         && !isStopping() && failure.Exception is null
-        && replicas.View.Map is { Role: null or { Kind: ClusterRoleKind.Primary or ClusterRoleKind.Promoting } } map
-        ? map : null;
+        && replicas.View.Map is { Role: null or { Kind: ClusterRoleKind.Primary } } map ? map : null;
 
     /// <summary>Starts the builds that should be running.</summary>
     public void StartBuilds()
@@ -118,7 +117,8 @@ internal sealed class IndexBuilder(ReplicaRegistry replicas, GroupCalls calls, K
         else
         {
             progress.NextKey = result.NextKey ?? keys.End;
-            await pace.AfterStepAsync(result.Records, time.Now - started);
+            // A build for which writes are waiting runs at full speed.
+            if (!index.RefusesNewValues) await pace.AfterStepAsync(result.Records, time.Now - started);
         }
     }
 

@@ -17,7 +17,8 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     Func<DateTimeOffset> wallClock)
 {
     /// <summary>Declares an index unless it exists, or builds it again if its build has failed.</summary>
-    public async Task<IndexDescriptor> CreateAsync(IndexDefinition definition, MonotonicTime deadline)
+    public async Task<IndexDescriptor> CreateAsync(IndexDefinition definition, MonotonicTime deadline,
+        ulong followerFence = 0)
     {
         if (IndexRules.Problem(definition) is { } problem)
             throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, problem.Message));
@@ -31,7 +32,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
         };
         try
         {
-            await keyspaces.ChangeAsync(new() { CreateIndex = create }, deadline);
+            await keyspaces.ChangeAsync(new() { CreateIndex = create, FollowerFence = followerFence }, deadline);
         }
         catch (NodeException e) when (e.Error.Reason is NodeErrorReason.AlreadyExists or NodeErrorReason.IndexNotReady)
         {
@@ -56,11 +57,13 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     /// <param name="name">The name of the index.</param>
     /// <param name="deadline">The time by which the meta group must have answered.</param>
     /// <param name="until">The time up to which the call waits for the end of the drop.</param>
-    public async Task<bool> DropAsync(IndexName name, MonotonicTime deadline, MonotonicTime until = default)
+    /// <param name="followerFence">The fence of a standby's follower, or 0 for any other caller.</param>
+    public async Task<bool> DropAsync(IndexName name, MonotonicTime deadline, MonotonicTime until = default,
+        ulong followerFence = 0)
     {
         if (name.FindIn(await RequireMapAsync(deadline)) is not { } index) return false;
         var drop = new KeyspaceDrop { KeyspaceId = index.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
-        await keyspaces.DropAsync(drop, until, deadline);
+        await keyspaces.DropAsync(drop, until, deadline, followerFence);
         return true;
     }
 

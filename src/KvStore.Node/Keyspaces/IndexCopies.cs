@@ -20,26 +20,33 @@ internal static class IndexCopies
             .Union(machine.Indexes.All.Select(known => new KeyspaceId(known.KeyspaceId)));
         foreach (var keyspace in keyspaces)
         {
-            var wanted = map.Indexes
-                .Where(index => index.Definition.KeyspaceId == keyspace.Value && index.IsMaintained).ToList();
+            var wanted = Of(map, keyspace);
             if (machine.Indexes.Find(keyspace)?.Epoch >= map.Revision
-                || wanted.Select(index => index.Id).SequenceEqual(machine.Indexes.Of(keyspace).Select(each => each.Id)))
+                || wanted.Indexes.SequenceEqual(machine.Indexes.Find(keyspace)?.Indexes ?? []))
                 continue;
 
             // Wait until the group has created the range of a new index, so that no write has to wait for it.
-            if (wanted.Exists(index => index.State != IndexState.Dropping
+            if (Maintained(map, keyspace).Any(index => index.State != IndexState.Dropping
                 && map.Resolve(index.Id, default) is { Epoch: KeyspaceChanges.FirstEpoch } first && first.Group == group
                 && machine.Owned.Find(first.Id) is null))
                 continue;
-            yield return new MaintainedIndexes
-            {
-                KeyspaceId = keyspace.Value, Epoch = map.Revision,
-                Indexes =
-                {
-                    wanted.Select(index =>
-                        new MaintainedIndex { IndexId = index.Id.Value, Definition = index.Definition }),
-                },
-            };
+            yield return wanted;
         }
     }
+
+    /// <summary>Returns the indexes of a keyspace as a group stores them.</summary>
+    public static MaintainedIndexes Of(ClusterMap map, KeyspaceId keyspace) => new()
+    {
+        KeyspaceId = keyspace.Value, Epoch = map.Revision,
+        Indexes =
+        {
+            Maintained(map, keyspace).Select(index => new MaintainedIndex
+            {
+                IndexId = index.Id.Value, Definition = index.Definition, RefusesNewValues = index.RefusesNewValues,
+            }),
+        },
+    };
+
+    private static IEnumerable<IndexDescriptor> Maintained(ClusterMap map, KeyspaceId keyspace) =>
+        map.Indexes.Where(index => index.Definition.KeyspaceId == keyspace.Value && index.IsMaintained);
 }

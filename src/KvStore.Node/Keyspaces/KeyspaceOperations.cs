@@ -38,8 +38,10 @@ public sealed class KeyspaceOperations
     /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
     /// <param name="wanted">The keyspace without an id. It needs a request id, because it may be sent twice.</param>
     /// <param name="deadline">The time by which the groups must have answered.</param>
+    /// <param name="followerFence">The fence of a standby's follower, or 0 for any other caller.</param>
     /// <exception cref="NodeException">The name is invalid or in use, or a group did not answer.</exception>
-    public async Task<KeyspaceDescriptor> CreateAsync(KeyspaceRecord wanted, MonotonicTime deadline)
+    public async Task<KeyspaceDescriptor> CreateAsync(KeyspaceRecord wanted, MonotonicTime deadline,
+        ulong followerFence = 0)
     {
         ArgumentNullException.ThrowIfNull(wanted);
         if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason)
@@ -48,7 +50,8 @@ public sealed class KeyspaceOperations
         var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
         (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
-        return await AwaitUsableAsync(await ChangeAsync(new() { CreateKeyspace = wanted }, deadline), deadline);
+        var id = await ChangeAsync(new() { CreateKeyspace = wanted, FollowerFence = followerFence }, deadline);
+        return await AwaitUsableAsync(id, deadline);
     }
 
     /// <inheritdoc cref="EtcdPlacement.ChooseNodesAsync"/>
@@ -72,9 +75,11 @@ public sealed class KeyspaceOperations
 
     /// <summary>Sets a quota, or removes it for 0 bytes, and returns when all groups enforce it.</summary>
     /// <exception cref="NodeException">The keyspace cannot have a quota, or a group did not answer.</exception>
-    public async Task<KeyspaceDescriptor> SetQuotaAsync(KeyspaceId id, ulong bytes, MonotonicTime deadline)
+    public async Task<KeyspaceDescriptor> SetQuotaAsync(KeyspaceId id, ulong bytes, MonotonicTime deadline,
+        ulong followerFence = 0)
     {
-        await ChangeAsync(new() { SetKeyspaceQuota = new() { KeyspaceId = id.Value, Bytes = bytes } }, deadline);
+        var quota = new KeyspaceQuota { KeyspaceId = id.Value, Bytes = bytes };
+        await ChangeAsync(new() { SetKeyspaceQuota = quota, FollowerFence = followerFence }, deadline);
         var (map, keyspace) = FindLive(id);
         await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map));
         return keyspace;
@@ -85,14 +90,16 @@ public sealed class KeyspaceOperations
     /// leaders follow in the background.
     /// </summary>
     /// <exception cref="NodeException">The policy is invalid or cannot be met, or the meta group is down.</exception>
-    public async Task<KeyspaceDescriptor> PlaceAsync(KeyspaceId id, PlacementPolicy policy, MonotonicTime deadline)
+    public async Task<KeyspaceDescriptor> PlaceAsync(KeyspaceId id, PlacementPolicy policy, MonotonicTime deadline,
+        ulong followerFence = 0)
     {
         ArgumentNullException.ThrowIfNull(policy);
         if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
         // Check the cluster version here, because a leader that runs an earlier release would not know that it must
         // refuse the change.
         Map.Require(ClusterFeature.Regions);
-        await ChangeAsync(new() { PlaceKeyspace = new() { Id = id.Value, Placement = policy.ToRecord() } }, deadline);
+        var placement = new SetPlacement { Id = id.Value, Placement = policy.ToRecord() };
+        await ChangeAsync(new() { PlaceKeyspace = placement, FollowerFence = followerFence }, deadline);
         var (map, keyspace) = FindLive(id);
         await AnnounceAsync(map);
         return keyspace;
@@ -111,13 +118,16 @@ public sealed class KeyspaceOperations
     /// <param name="drop">The keyspace's id, the request id and the time.</param>
     /// <param name="until">The time at which to stop waiting.</param>
     /// <param name="deadline">The time by which the meta group must have answered.</param>
+    /// <param name="followerFence">The fence of a standby's follower, or 0 for any other caller.</param>
     /// <returns>Whether the keyspace is gone.</returns>
     /// <exception cref="NodeException">The keyspace is built in, or the meta group did not answer.</exception>
-    public async Task<bool> DropAsync(KeyspaceDrop drop, MonotonicTime until, MonotonicTime deadline)
+    public async Task<bool> DropAsync(KeyspaceDrop drop, MonotonicTime until, MonotonicTime deadline,
+        ulong followerFence = 0)
     {
         ArgumentNullException.ThrowIfNull(drop);
         var id = new KeyspaceId(drop.KeyspaceId);
-        if (Map.Find(id)?.Drop is null) await ChangeAsync(new() { DropKeyspace = drop }, deadline);
+        if (Map.Find(id)?.Drop is null)
+            await ChangeAsync(new() { DropKeyspace = drop, FollowerFence = followerFence }, deadline);
         if (!await _waits.WaitAsync(() => _replicas.View.Map?.Find(id) is null, until)) return false;
         await AnnounceAsync(Map);
         return true;

@@ -117,7 +117,8 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
             if (keyspace.Drop is not null || !machine.Keyspaces.Dropped.ContainsKey(keyspace.Id)) continue;
             var drop =
                 new KeyspaceDrop { KeyspaceId = keyspace.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
-            Send(keyspace.Id, GroupId.Meta, KeyspaceProposals.ForMap(new() { DropKeyspace = drop }), now);
+            var change = new ChangeClusterMap { DropKeyspace = drop, FollowerFence = map.Role?.Fence ?? 0 };
+            Send(keyspace.Id, GroupId.Meta, KeyspaceProposals.ForMap(change), now);
         }
     }
 

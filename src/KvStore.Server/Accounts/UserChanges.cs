@@ -70,6 +70,8 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     /// <param name="context">The call whose deadline applies, or null for a change that the node makes itself.</param>
     public Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext? context)
     {
+        // The node's own changes, such as the new keys of an issuer, are also needed while the cluster is closed.
+        change.FollowerFence = context is null ? node.Map?.Role?.Fence ?? 0 : FollowerFence.Of(context, node);
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change },
             context is null ? time.Now + CallTimeLimit.Default : CallTimeLimit.Deadline(context, time),

@@ -110,11 +110,14 @@ internal sealed class UserEdits(UserTable table)
         Issuers = { saved.Issuers },
     };
 
-    /// <summary>Like <see cref="Import"/>, but deletes everything else, except the importer and its roles.</summary>
+    /// <summary>
+    /// Replaces all users, roles and issuers. The importer and its roles are replaced like any others, but are never
+    /// deleted.
+    /// </summary>
     public ChangeUsers Replace(UsersState saved, uint importer)
     {
-        var (change, own) = (Import(saved, importer), table.FindUser(importer));
-        change.IsFromFollower = true;
+        var change = new ChangeUsers { Users = { saved.Users }, Roles = { saved.Roles }, Issuers = { saved.Issuers } };
+        var own = table.FindUser(importer);
         change.DeletedUsers.Add(table.State.Users.Where(user => user != own).Select(user => user.Name)
             .Except(saved.Users.Select(user => user.Name)));
         change.DeletedRoles.Add(table.State.Roles.Select(role => role.Name)

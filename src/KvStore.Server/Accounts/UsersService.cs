@@ -51,7 +51,8 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         });
 
     public override Task<ExportedUsers> Export(ExportUsersRequest request, ServerCallContext context) =>
-        ReadAsync(context, users => new ExportedUsers
+        ReadAsync(context, users => request.DigestsOnly ? new() { Digests = { UserDigests.Of(users) } }
+            : new ExportedUsers
         {
             Content = new UsersState
             {

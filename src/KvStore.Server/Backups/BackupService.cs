@@ -71,8 +71,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public override Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context) =>
         Errors.AnswerAsync(async () =>
     {
-        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTimeLimit.Deadline(context, time))
-            .ConfigureAwait(false);
+        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTimeLimit.Deadline(context, time),
+            FollowerFence.Of(context, node)).ConfigureAwait(false);
         return new StartAboveResponse();
     });
 

@@ -16,7 +16,8 @@ internal sealed class StandbyService(KvNode node, ITimeSource time) : Standby.St
     {
         Kind = (ClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, AppliedSecond = role.AppliedSecond,
         SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
-        PredecessorIds = { role.PredecessorIds },
+        PredecessorIds = { role.PredecessorIds }, CopiesUsers = role.CopiesUsers,
+        RetentionSeconds = role.RetentionSeconds,
     };
 
     /// <summary>The name of a role in JSON.</summary>
@@ -47,7 +48,7 @@ internal sealed class StandbyService(KvNode node, ITimeSource time) : Standby.St
                     Kind = (Stored.ClusterRoleKind)next.Kind, Fence = next.Fence, Step = next.Step,
                     SourceClusterId = next.SourceClusterId, SuccessorClusterId = next.SuccessorClusterId,
                     PredecessorIds = { next.PredecessorIds }, AppliedSecond = next.AppliedSecond,
-                    Position = next.Position,
+                    Position = next.Position, CopiesUsers = next.CopiesUsers, RetentionSeconds = next.RetentionSeconds,
                 },
             };
             await node.Standby.SetRoleAsync(change, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);

@@ -29,7 +29,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
         AnswerAsync(request.Definition?.Index, context, async (name, deadline) =>
         {
             var definition = IndexMessages.FromProto(request.Definition!, name.Keyspace);
-            await node.Indexes.CreateAsync(definition, deadline).ConfigureAwait(false);
+            await node.Indexes.CreateAsync(definition, deadline, FollowerFence.Of(context, node)).ConfigureAwait(false);
             return await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).ConfigureAwait(false);
         });
 
@@ -39,8 +39,8 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
     public override Task<DropIndexResponse> Drop(DropIndexRequest request, ServerCallContext context) =>
         AnswerAsync(request.Index, context, async (name, deadline) => new DropIndexResponse
         {
-            Existed =
-                await node.Indexes.DropAsync(name, deadline, WaitUntil(request.WaitMs, context)).ConfigureAwait(false),
+            Existed = await node.Indexes.DropAsync(name, deadline, WaitUntil(request.WaitMs, context),
+                FollowerFence.Of(context, node)).ConfigureAwait(false),
             Done = name.FindIn(node.Map) is null,
         });
 

@@ -31,8 +31,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
     public override Task<V1.KeyspaceDescriptor> Create(CreateKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
             (leader, options) => leader.CreateAsync(request, options),
-            async _ => KeyspaceMessages.ToProto(await CreateAsync(request, CallTimeLimit.Deadline(context, time))
-                .ConfigureAwait(false)));
+            async _ => KeyspaceMessages.ToProto(await CreateAsync(request, context).ConfigureAwait(false)));
 
     public override async Task<ListKeyspacesResponse> List(ListKeyspacesRequest request, ServerCallContext context)
     {
@@ -54,14 +53,14 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         ServeAsync(context, CallEffect.Reads, (leader, options) => leader.SetQuotaAsync(request, options), async map =>
             KeyspaceMessages.ToProto(await _keyspaces
                 .SetQuotaAsync(Find(map, request.Name).Id, Checked(request.QuotaBytes),
-                    CallTimeLimit.Deadline(context, time))
+                    CallTimeLimit.Deadline(context, time), FollowerFence.Of(context, node))
                 .ConfigureAwait(false)));
 
     public override Task<V1.KeyspaceDescriptor> Place(PlaceKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, CallEffect.Reads, (leader, options) => leader.PlaceAsync(request, options), async map =>
             KeyspaceMessages.ToProto(await _keyspaces
                 .PlaceAsync(Find(map, request.Name).Id, KeyspaceMessages.FromProto(request.Placement),
-                    CallTimeLimit.Deadline(context, time))
+                    CallTimeLimit.Deadline(context, time), FollowerFence.Of(context, node))
                 .ConfigureAwait(false)));
 
     public override Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, ServerCallContext context) =>
@@ -72,16 +71,17 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                 {
                     KeyspaceId = FindDropped(map, request), RequestId = request.RequestId, UnixTimeMs = Now,
                 };
-                var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTimeLimit.Deadline(context, time))
-                    .ConfigureAwait(false);
+                var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTimeLimit.Deadline(context, time),
+                    FollowerFence.Of(context, node)).ConfigureAwait(false);
                 if (!isDone) await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).ConfigureAwait(false);
                 return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
             });
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    private async Task<KeyspaceDescriptor> CreateAsync(CreateKeyspaceRequest request, MonotonicTime deadline)
+    private async Task<KeyspaceDescriptor> CreateAsync(CreateKeyspaceRequest request, ServerCallContext context)
     {
+        var deadline = CallTimeLimit.Deadline(context, time);
         if (request is { Etcd: true, Sharding: not (Sharding.Unspecified or Sharding.Never) })
             throw Error(NodeErrorCode.InvalidArgument, "sharding: an etcd keyspace is never sharded");
         var colocation = request.Etcd ? Colocation.Keyspace
@@ -105,7 +105,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         if (request.Etcd) wanted.GroupNodes.Add(await _keyspaces.ChooseEtcdNodesAsync(map).ConfigureAwait(false));
         try
         {
-            return await _keyspaces.CreateAsync(wanted, deadline).ConfigureAwait(false);
+            return await _keyspaces.CreateAsync(wanted, deadline, FollowerFence.Of(context, node))
+                .ConfigureAwait(false);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition && request.IfNotExists
             && ranges.Map.FindKeyspace(request.Name) is { Drop: null } existing)

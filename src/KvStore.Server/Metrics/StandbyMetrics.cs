@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using KvStore.Node;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.Server.Metrics;
 
@@ -13,17 +14,20 @@ internal static class StandbyMetrics
             () => node.Map?.Role?.Kind == ClusterRoleKind.ReadOnly ? 1 : 0,
             description: "1 if a switchover or `kvctl standby close` has closed the cluster to writes. Investigate if "
             + "it is 1 on a cluster that applications use.");
-        OnStandby("kvstore_standby_applied_timestamp_seconds", applied => applied,
+        OnStandby("kvstore_standby_applied_timestamp_seconds", role => (long)role.AppliedSecond,
             "The Unix time before which a standby has all writes. The series is absent on other clusters. Investigate "
             + "if it is 0, which means that no full backup is loaded and the standby cannot be promoted.");
-        OnStandby("kvstore_standby_lag_seconds", LagSeconds,
+        OnStandby("kvstore_standby_lag_seconds", role => LagSeconds((long)role.AppliedSecond),
             "Time since `kvstore_standby_applied_timestamp_seconds`. Investigate if it exceeds the follower's delay by "
             + "minutes.");
+        OnStandby("kvstore_standby_retention_seconds", role => role.RetentionSeconds,
+            "The retention period of the backup that a standby follows, or 0 if it has none. Investigate if the lag "
+            + "approaches it, because pruning may then delete writes that the standby lacks.");
 
-        void OnStandby(string name, Func<long, long> value, string description) =>
+        void OnStandby(string name, Func<ClusterRoleRecord, long> value, string description) =>
             meter.CreateObservableGauge<long>(name,
-                () => node.Map?.Role is { Kind: ClusterRoleKind.Standby or ClusterRoleKind.Promoting } role
-                    ? [new Measurement<long>(value((long)role.AppliedSecond))] : [], description: description);
+                () => node.Map?.Role is { } role && GroupRole.IsStandby(role)
+                    ? [new Measurement<long>(value(role))] : [], description: description);
     }
 
     public static long LagSeconds(long applied) => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - applied);

@@ -10,6 +10,7 @@ using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.StateMachine.HandOffs;
 
@@ -122,6 +123,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         state.Sessions.AddRange(sessions.Export(range, outgoing.HandOff.Moved));
         state.Interrupted = outgoing.IsInterrupted;
         state.Role = entry.Role.Record;
+        state.ReplacementLeases.Add(ReplacementLeases.Describe(leases, outgoing.HandOff.Moved));
         // The target's leader also copies the quota from the cluster map, but the range may open before it does.
         if (ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion))
             state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);

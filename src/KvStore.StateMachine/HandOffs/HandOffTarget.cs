@@ -139,10 +139,11 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (closed.Indexes is { } indexes) entry.Indexes.Adopt(indexes, hash);
         standby.Adopt(closed.Role);
         sessions.Import(closed.Sessions, range.Descriptor.Id);
-        AttachOrDelete(range, staging.Leases);
+        var replaced = AttachOrDelete(range, staging.Leases, closed);
         hash.Change(StateChangeKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value,
             (ulong)range.Store.Keys);
         ranges.OpenStaged(properties);
+        standby.AdoptLeases(range, replaced);
         _staging = null;
         return StepResults.Changed;
     }
@@ -214,14 +215,20 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     /// happens before any reader sees the range, because the revocation may already have been acknowledged. Only an
     /// indexed record stays until the leader deletes it with its entries.
     /// </summary>
-    private void AttachOrDelete(HostedRange range, StagedLeases staged)
+    /// <returns>The keys that have a standby's replacement lease, whose end in the source deletes nothing.</returns>
+    private List<(AttachedKey, LeaseState)> AttachOrDelete(HostedRange range, StagedLeases staged,
+        ClosedRangeState closed)
     {
+        var replacements = closed.ReplacementLeases.ToDictionary(lease => new LeaseId(lease.Lease));
+        var replaced = new List<(AttachedKey, LeaseState)>();
         var ended = new List<AttachedKey>();
         foreach (var (key, lease) in staged.Keys)
         {
+            if (replacements.TryGetValue(lease, out var replacement)) replaced.Add((key, replacement));
             // The keyspace is checked too, because an etcd client may have chosen the ended lease's id for a new lease.
             if (leases.IsUsableIn(lease, range.Descriptor.Keyspace)) leases.Attach(lease, key);
-            else if (entry.Indexes.Covers(key.Keyspace, key.Key.Span)) leases.AttachToEnded(lease, key);
+            else if (replacement is not null || entry.Indexes.Covers(key.Keyspace, key.Key.Span))
+                leases.AttachToEnded(lease, key);
             else ended.Add(key);
         }
         foreach (var keys in ended.Chunk(LeaseLimits.EndsPerEntryMax))
@@ -234,6 +241,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
             }
             range.RaiseTo(revision);
         }
+        return replaced;
     }
 
     /// <summary>

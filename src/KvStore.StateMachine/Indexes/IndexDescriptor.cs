@@ -33,6 +33,12 @@ internal sealed class IndexDescriptor(KeyspaceDescriptor keyspace, int recoverie
         : !IsMaintained ? IndexState.Failed
         : Progress.Phase == IndexPhase.Ready && !NeedsRebuild ? IndexState.Ready : IndexState.Building;
 
+    /// <summary>
+    /// Whether a write must not add an entry. Applications rely on a unique index that a standby has inherited, but it
+    /// cannot detect a duplicate before it is built.
+    /// </summary>
+    public bool RefusesNewValues => keyspace.Index!.IsInherited && Definition.Unique && State == IndexState.Building;
+
     /// <summary>Whether the group has already removed its entries, so that no query can read them any more.</summary>
     public bool IsDroppedIn(GroupId group) => keyspace.Drop?.DoneGroups.Contains(group.Value) == true;
 }

@@ -42,7 +42,13 @@ internal sealed class IndexPlanner(EntryContext entry, IndexRepair? repair = nul
             foreach (var entryKey in removed)
                 if (!Contains(added, entryKey)) _changes.Remove(schema, entryKey, schema.EntryValueOf(key));
             foreach (var entryKey in added)
-                if (!Contains(removed, entryKey)) _changes.Add(schema, entryKey, schema.EntryValueOf(key));
+            {
+                if (Contains(removed, entryKey)) continue;
+                if (schema.RefusesNewValues)
+                    throw new TransactionRefusedException(CommandStatus.ResourceExhausted,
+                        new(RefusalCode.UniqueIndexNotBuilt, schema.Definition.Name));
+                _changes.Add(schema, entryKey, schema.EntryValueOf(key));
+            }
         }
     }
 

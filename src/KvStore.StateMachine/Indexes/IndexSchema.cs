@@ -22,6 +22,9 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
 
     public IndexDefinition Definition => definition;
 
+    /// <inheritdoc cref="IndexDescriptor.RefusesNewValues"/>
+    public bool RefusesNewValues { get; init; }
+
     /// <summary>The keys of the records.</summary>
     public KeyBounds Records { get; } = KeyBounds.Prefix(definition.Prefix.Span);
 

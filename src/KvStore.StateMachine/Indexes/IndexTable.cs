@@ -70,6 +70,11 @@ internal sealed class IndexTable
         public MaintainedIndexes Record => record;
 
         public IndexSchema[] Schemas { get; } =
-            [.. record.Indexes.Select(index => new IndexSchema(new KeyspaceId(index.IndexId), index.Definition))];
+        [
+            .. record.Indexes.Select(index => new IndexSchema(new KeyspaceId(index.IndexId), index.Definition)
+            {
+                RefusesNewValues = index.RefusesNewValues,
+            }),
+        ];
     }
 }

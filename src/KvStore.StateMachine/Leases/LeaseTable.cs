@@ -114,8 +114,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     public void EndEntry()
     {
+        // No other group keeps keys under a standby's replacement lease, because they get a new one when they move.
         foreach (var lease in _emptied)
-            if (lease.Keys.Count == 0 && lease.Users.Count == 0 && !hasClaim(lease.Id)) End(lease);
+            if (lease.Keys.Count == 0 && (lease.Users.Count == 0 || lease.Source != 0) && !hasClaim(lease.Id))
+                End(lease);
         _emptied.Clear();
         if (_agendaIsOld) Volatile.Write(ref _agenda, BuildAgenda());
     }

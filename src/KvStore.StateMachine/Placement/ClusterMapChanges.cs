@@ -55,16 +55,14 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.Supports(ClusterFeature.SpaceAlarms) =>
                 KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
             ChangeClusterMap.ChangeOneofCase.CreateIndex when map.Supports(ClusterFeature.Indexes) =>
-                RefusedWrites.CheckNewIndex(map) is { } closed ? MapChange.Refused(closed)
-                    : IndexCatalogChanges.Create(map, command.CreateIndex),
+                IndexCatalogChanges.Create(map, command.CreateIndex),
             ChangeClusterMap.ChangeOneofCase.SetIndexProgress when map.Supports(ClusterFeature.Indexes) =>
                 IndexCatalogChanges.SetProgress(map, command.SetIndexProgress),
             ChangeClusterMap.ChangeOneofCase.SetRole when map.Supports(ClusterFeature.Standby) =>
                 SetRole(map, command.SetRole),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadPrefixChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
-                RefusedWrites.CheckKeyspaces(map, command) is { } readOnly ? MapChange.Refused(readOnly)
-                    : KeyspaceChanges.Apply(map, command),
+                KeyspaceChanges.Apply(map, command),
             _ => MapChange.Refused(new(RefusalCode.UnknownMapChange)),
         };
     }
@@ -75,7 +73,8 @@ internal static class ClusterMapChanges
         if ((change.ExpectedFence, change.ExpectedStep) != (map.Role?.Fence ?? 0, map.Role?.Step ?? 0))
             return MapChange.Refused(new(RefusalCode.RoleChanged));
         // A follower's writes maintain no index entries, so an index must stay unbuilt until the cluster opens.
-        return change.Next?.Kind == ClusterRoleKind.Standby && map.Indexes.Any(index => index.State == IndexState.Ready)
+        return GroupRole.IsStandby(change.Next) && !GroupRole.IsStandby(map.Role)
+            && map.Indexes.Any(index => index.State != IndexState.Dropping)
             ? MapChange.Refused(new(RefusalCode.StandbyWithIndexes)) : MapChange.To(map.Next(role: change.Next));
     }
 

@@ -1,6 +1,7 @@
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -18,6 +19,7 @@ internal static class IndexCatalogChanges
             return MapChange.Refused(new(RefusalCode.KeyspaceDropped, wanted.KeyspaceId));
         if (owner.IsEtcd || owner.Id == KeyspaceId.System || owner.Id.IsIndex)
             return MapChange.Refused(new(RefusalCode.KeyspaceCannotBeIndexed, owner.Name));
+        var isInherited = GroupRole.IsStandby(map.Role);
         if (map.FindIndex(owner.Id, wanted.Prefix.Span, wanted.Name) is { } existing)
         {
             if (existing.State == IndexState.Dropping)
@@ -25,6 +27,7 @@ internal static class IndexCatalogChanges
             if (!existing.Definition.Equals(wanted))
                 return MapChange.Refused(new(RefusalCode.IndexExists, wanted.Name, wanted.Prefix.Span));
             if (existing.Id.Value != command.Replaces) return MapChange.None(existing.Id.Value);
+            isInherited |= existing.RefusesNewValues;
             map = KeyspaceChanges.BeginDrop(map, new KeyspaceDrop { KeyspaceId = command.Replaces }).Map!;
         }
         else if (command.Replaces != 0)
@@ -33,7 +36,7 @@ internal static class IndexCatalogChanges
             return MapChange.Refused(new(RefusalCode.IndexIsBeingDropped, wanted.Name));
         }
         return (LimitRefusal(map, wanted) ?? HandOffRules.NewRangeRefusal(map)) is { } limit
-            ? MapChange.Refused(limit) : Add(map, owner, wanted);
+            ? MapChange.Refused(limit) : Add(map, owner, wanted, isInherited);
     }
 
     public static MapChange SetProgress(ClusterMap map, IndexProgress progress)
@@ -62,7 +65,7 @@ internal static class IndexCatalogChanges
     }
 
     /// <summary>Adds the index's keyspace, with one range in the group where its records begin.</summary>
-    private static MapChange Add(ClusterMap map, KeyspaceDescriptor owner, IndexDefinition definition)
+    private static MapChange Add(ClusterMap map, KeyspaceDescriptor owner, IndexDefinition definition, bool isInherited)
     {
         var number = KeyspaceRules.IdAt(map.Revision + 1);
         var id = new KeyspaceId(number.Value | KeyspaceId.IndexBit);
@@ -72,7 +75,7 @@ internal static class IndexCatalogChanges
             Index = new IndexRecord
             {
                 Definition = definition, Progress = new IndexProgress { IndexId = id.Value },
-                Recoveries = (uint)map.Recoveries.Count,
+                Recoveries = (uint)map.Recoveries.Count, IsInherited = isInherited,
             },
         };
         var range = new RangeDescriptor(new RangeId(map.LastRange.Value + 1), KeyspaceChanges.FirstEpoch,

@@ -222,6 +222,7 @@ internal enum RefusalCode
     ClusterIsReadOnly = 1201,
     RoleChanged = 1202,
     StandbyWithIndexes = 1203,
+    UniqueIndexNotBuilt = 1204,
 
     // Inconsistent cluster maps
     InvalidClusterId = 900,

@@ -91,6 +91,9 @@ internal static class RefusalMessages
             + "kvctl standby reopen",
         RefusalCode.RoleChanged => "another process has changed the role of the cluster; nothing changed",
         RefusalCode.StandbyWithIndexes => "a cluster with indexes cannot become a standby; drop them first",
+        RefusalCode.UniqueIndexNotBuilt =>
+            "the unique index '{0}' is being built after a promotion, and accepts no new value until then, so retry "
+            + "the write; kvctl index list shows the progress",
 
         RefusalCode.MapWithoutNodes => "the map has no nodes",
         RefusalCode.DuplicateNode => "node {0} is listed twice",

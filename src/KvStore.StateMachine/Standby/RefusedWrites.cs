@@ -5,6 +5,7 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
+using MapCase = KvStore.StateMachine.Protos.Commands.ChangeClusterMap.ChangeOneofCase;
 
 namespace KvStore.StateMachine.Standby;
 
@@ -15,32 +16,47 @@ internal static class RefusedWrites
     public static CommandResult? Check(EntryContext entry, scoped in CommandView command, Revision revision) =>
         entry.Role.IsClosed
         && (command.Kind != CommandKind.Transaction || MayWrite(Transaction.Parser.ParseFrom(command.Transaction)))
-            ? Refuse(entry, revision) : null;
+            ? entry.Refuse(CommandStatus.FailedPrecondition, revision, RefusalIn(entry.Role.Record!.Kind)) : null;
 
     /// <summary>
     /// Returns the refusal of a group command, or null if it may be applied. A transaction that was prepared before
     /// the group was closed can still commit. A snapshot waits for such transactions, so it contains the last write.
     /// </summary>
-    public static CommandResult? Check(EntryContext entry, GroupCommand command) =>
-        entry.Role.IsClosed && IsWrite(command) ? Refuse(entry, default) : null;
-
-    /// <summary>Returns why no index can be created, or null. A promotion creates the indexes of its source.</summary>
-    public static Refusal? CheckNewIndex(ClusterMap map) =>
-        map.Role?.Kind is ClusterRoleKind.Standby or ClusterRoleKind.ReadOnly ? RefusalIn(map.Role.Kind) : null;
-
-    /// <summary>Returns why a change of the users is refused, or null. A read-only cluster would lose it.</summary>
-    public static Refusal? CheckUsers(ClusterMap? map, ChangeUsers command) => map?.Role?.Kind switch
+    public static CommandResult? Check(EntryContext entry, GroupCommand command, ClusterMap? map)
     {
-        ClusterRoleKind.Standby or ClusterRoleKind.Promoting => null,
-        ClusterRoleKind.ReadOnly when command.Identity is null => RefusalIn(ClusterRoleKind.ReadOnly),
-        _ => command.IsFromFollower ? new Refusal(RefusalCode.RoleChanged) : null,
-    };
+        var refusal = command.CommandCase switch
+        {
+            Case.ChangeClusterMap => CheckChange(GroupRole.Of(map?.Role), command.ChangeClusterMap.FollowerFence,
+                IsDefinition(command.ChangeClusterMap)),
+            Case.ChangeUsers => CheckChange(GroupRole.Of(map?.Role), command.ChangeUsers.FollowerFence,
+                ComesFromSource(command.ChangeUsers, map?.Role)),
+            // Only a restore is a write. A recovery skips lease numbers, and a new group keeps its ranges.
+            Case.StartAbove => CheckChange(entry.Role.Record, command.StartAbove.FollowerFence,
+                command.StartAbove is { LeaseGap: 0, KeepsRanges: false }),
+            _ => CheckChange(entry.Role.Record, fence: 0, entry.Role.IsClosed && IsWrite(command)),
+        };
+        return refusal is null ? null : entry.Refuse(refusal);
+    }
 
-    /// <summary>Returns why a keyspace cannot be created or dropped, or null.</summary>
-    public static Refusal? CheckKeyspaces(ClusterMap map, ChangeClusterMap command) =>
-        map.Role?.Kind == ClusterRoleKind.ReadOnly && (command.CreateKeyspace is not null
-            || command.ChangeCase == ChangeClusterMap.ChangeOneofCase.DropKeyspace)
-            ? RefusalIn(ClusterRoleKind.ReadOnly) : null;
+    /// <summary>A follower's change needs the newest fence, and any other write needs an open cluster.</summary>
+    private static Refusal? CheckChange(GroupRoleRecord? role, ulong fence, bool isWrite) =>
+        fence != 0 ? (fence < role?.Fence ? new Refusal(RefusalCode.RoleChanged) : null)
+        : isWrite && role is { Kind: not ClusterRoleKind.Primary } ? RefusalIn(role.Kind) : null;
+
+    /// <summary>
+    /// Whether the change concerns what a standby copies. Nodes, ranges and placement belong to each site. A quota with
+    /// a version only records whether it is exceeded.
+    /// </summary>
+    private static bool IsDefinition(ChangeClusterMap change) => change.ChangeCase
+        is MapCase.CreateKeyspace or MapCase.DropKeyspace or MapCase.SpreadPrefix or MapCase.CreateIndex
+        || change.SetKeyspaceQuota is { Version: 0 };
+
+    /// <summary>
+    /// Whether the follower would overwrite the change, or a switchover would lose it. Each cluster records identities
+    /// itself, and a standby must be able to revoke the certificates of its own site.
+    /// </summary>
+    private static bool ComesFromSource(ChangeUsers change, ClusterRoleRecord? role) => change.Identity is null
+        && (role?.Kind == ClusterRoleKind.ReadOnly || (role is { CopiesUsers: true } && change.Revocations is null));
 
     private static bool IsWrite(GroupCommand command) => command.CommandCase switch
     {
@@ -55,9 +71,6 @@ internal static class RefusedWrites
     private static bool MayWrite(Transaction transaction) => transaction.Success.Concat(transaction.Failure)
         .Any(operation => operation.Put is not null || operation.Delete is not null
             || (operation.Transaction is { } nested && MayWrite(nested)));
-
-    private static CommandResult Refuse(EntryContext entry, Revision revision) =>
-        entry.Refuse(CommandStatus.FailedPrecondition, revision, RefusalIn(entry.Role.Record!.Kind));
 
     private static Refusal RefusalIn(ClusterRoleKind kind) =>
         new(kind == ClusterRoleKind.ReadOnly ? RefusalCode.ClusterIsReadOnly : RefusalCode.ClusterIsStandby);

@@ -1,4 +1,6 @@
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Standby;
 
@@ -23,11 +25,20 @@ internal sealed class ReplacementLeases
         };
     }
 
-    /// <param name="keyspace">The etcd keyspace to which the lease belongs, or none.</param>
+    /// <summary>Describes the replacement leases of a range's keys for the group that receives the range.</summary>
+    public static IEnumerable<LeaseState> Describe(LeaseTable leases, RangeDescriptor range) =>
+        leases.AttachedIn(range, static lease => lease.Source != 0).Select(each => each.Lease).Distinct().Select(
+            lease => new LeaseState
+            {
+                Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, SourceLease = lease.Source,
+            });
+
+    /// <param name="range">The range of the key that needs the lease.</param>
     /// <param name="source">The id of the lease in the source cluster.</param>
     /// <param name="timeToLive">The TTL of a new lease, in microseconds.</param>
-    public LeaseId FindOrGrant(KeyspaceId keyspace, ulong source, ulong timeToLive)
+    public LeaseId FindOrGrant(RangeDescriptor range, ulong source, ulong timeToLive)
     {
+        var keyspace = range.IsEtcd ? range.Keyspace : KeyspaceId.None;
         if (_bySource.TryGetValue((keyspace, source), out var lease)) return lease.Id;
         _leases.SkipChosenNumbers();
         lease = _leases.Grant(LeaseId.None, timeToLive, endsWithKeys: true, keyspace: keyspace);

@@ -1,8 +1,10 @@
+using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
@@ -47,6 +49,27 @@ internal sealed class StandbyCommands(RangeTable ranges, ReplacementLeases lease
         return Done with { HasChanged = true };
     }
 
+    /// <summary>
+    /// Gives the keys of a range that has just arrived this group's replacement leases. A lease without a deadline that
+    /// stayed in the former group would never learn that its last key is gone.
+    /// </summary>
+    public void AdoptLeases(HostedRange range, IReadOnlyList<(AttachedKey Key, LeaseState Lease)> keys)
+    {
+        foreach (var some in keys.Chunk(LeaseLimits.EndsPerEntryMax))
+        {
+            var (revision, sub) = (range.Revision.Next, 0U);
+            foreach (var (key, former) in some)
+            {
+                Invariant.That(range.Store.TryReadNewest(key.Key.Span, out var stored), "an attached key exists");
+                var lease = leases.FindOrGrant(range.Descriptor, former.SourceLease, former.TimeToLiveUs);
+                records.Put(range, key.Key.Span, stored.Value.Span, revision, sub++, lease.Value, stored.Version);
+            }
+            range.RaiseTo(revision);
+        }
+        // The promotion may have opened this group while the range was on its way.
+        if (!entry.Role.IsClosed) leases.StartTtls();
+    }
+
     /// <returns>False if the range already has the record.</returns>
     private bool Write(HostedRange range, ReplicatedRecord record, Revision revision, uint sub)
     {
@@ -54,8 +77,7 @@ internal sealed class StandbyCommands(RangeTable ranges, ReplacementLeases lease
         if (record.Version == 0) return records.Delete(range, key, revision, sub);
         var (lease, deadline) = (LeaseAttachments.None, 0UL);
         if (record.SourceLease != 0)
-            lease = leases.FindOrGrant(range.Descriptor.IsEtcd ? range.Descriptor.Keyspace : KeyspaceId.None,
-                record.SourceLease, record.TtlMs * 1000).Value;
+            lease = leases.FindOrGrant(range.Descriptor, record.SourceLease, record.TtlMs * 1000).Value;
         else if (record.TtlMs != 0) deadline = KeyTtl.DeadlineAfter(record.TtlMs, entry.Now);
         if (range.Store.TryGetNewest(key, out var state)
             && (state.Version, state.Lease, state.Deadline) == (record.Version, lease, deadline)

@@ -51,6 +51,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>The keyspaces of the map. By default it lists none, like that of release 0.2.</summary>
     public List<KvKeyspaceInfo> Keyspaces { get; } = [];
 
+    /// <summary>The role that the map reports.</summary>
+    public Client.Standby.KvClusterRole? Role { get; set; }
+
     /// <summary>Runs after a full backup has taken its snapshot and before it lists the leases.</summary>
     public Action? BeforeListingLeases { get; set; }
 
@@ -66,7 +69,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [],
             NewerKeyspace is null ? Ranges : Ranges.FindAll(range => range.Keyspace != NewerKeyspace))
         {
-            Keyspaces = Keyspaces,
+            Keyspaces = Keyspaces, Role = Role,
         });
 
     public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
@@ -130,12 +133,14 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     public Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken) => Task.FromResult(Users);
 
     public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken) => PrepareRestoreAsync(followerFence: 0, revision, leases);
+
+    public Task PrepareRestoreAsync(ulong followerFence, ulong revision, IEnumerable<KvLeaseId> leases) =>
         life.Bug == BackupBug.RevisionsGoBack ? Task.CompletedTask : Step(async node =>
     {
         var (number, leaseNumber) = RestoredCounters.After(revision, leases.Select(lease => lease.Value),
             (ulong)world.WallClock.ToUnixTimeMilliseconds() * 1000);
-        await node.Backups.StartAboveAsync(number, leaseNumber, Deadline);
+        await node.Backups.StartAboveAsync(number, leaseNumber, Deadline, followerFence);
         return true;
     });
 

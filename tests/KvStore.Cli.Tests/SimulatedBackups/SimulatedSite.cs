@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.Backup.Files;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Standby;
 using KvStore.Client;
@@ -9,10 +8,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>The standby calls on a virtual cluster that has only the built-in keyspaces.</summary>
-internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IStandbyKeyspaces
+internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IFencedChanges
 {
     /// <summary>Makes a promotion fail when it can no longer be aborted.</summary>
-    public bool RefusesIndexes { get; set; }
+    public bool RefusesRestore { get; set; }
 
     public static Site Of(SimulatedCluster cluster)
     {
@@ -29,7 +28,8 @@ internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, ISta
         {
             Kind = (KvClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, Position = role.Position.Memory,
             SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
-            PredecessorIds = role.PredecessorIds,
+            PredecessorIds = role.PredecessorIds, CopiesUsers = role.CopiesUsers,
+            Retention = TimeSpan.FromSeconds((double)role.RetentionSeconds),
             AppliedUntil = role.AppliedSecond > 0 ? DateTimeOffset.FromUnixTimeSeconds((long)role.AppliedSecond) : null,
         };
     }
@@ -42,7 +42,8 @@ internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, ISta
                 Kind = (ClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step,
                 Position = ByteString.CopyFrom(role.Position.Span), SourceClusterId = role.SourceClusterId,
                 SuccessorClusterId = role.SuccessorClusterId, PredecessorIds = { role.PredecessorIds },
-                AppliedSecond = (ulong)(role.AppliedUntil?.ToUnixTimeSeconds() ?? 0),
+                AppliedSecond = (ulong)(role.AppliedUntil?.ToUnixTimeSeconds() ?? 0), CopiesUsers = role.CopiesUsers,
+                RetentionSeconds = (uint)role.Retention.TotalSeconds,
             };
             await node.Standby.SetRoleAsync(
                 new() { ExpectedFence = expected.Fence, ExpectedStep = expected.Step, Next = next }, cluster.Deadline);
@@ -69,21 +70,28 @@ internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, ISta
         }
     }
 
+    public IKvClient WithFence(ulong fence) => throw new NotSupportedException("A simulated site has no client.");
+
     public Task ReplaceUsersAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken) =>
         Task.FromResult(cluster.Users = exported.ToArray());
 
-    public Task DefineAsync(List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
-        RequireBuiltIn(keyspaces.Select(keyspace => keyspace.Definition));
+    public Task ReplaceUsersAsync(ulong fence, byte[] exported, CancellationToken cancellationToken) =>
+        ReplaceUsersAsync(exported, cancellationToken);
 
-    public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("A built-in keyspace cannot be dropped.");
+    public Task<IReadOnlyDictionary<string, string>> DigestUsersAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyDictionary<string, string>>(cluster.Users.ToDictionary(id => $"user '{id}'", _ => ""));
 
-    public Task DeclareIndexesAsync(List<StoredKeyspace> keyspaces, CancellationToken cancellationToken) =>
-        RefusesIndexes ? throw new KvUnavailableException("no index can be created") : RequireBuiltIn(keyspaces);
-
-    private static Task RequireBuiltIn(IEnumerable<StoredKeyspace> keyspaces)
+    public Task DefineAsync(ulong fence, List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken)
     {
-        Assert.All(keyspaces, keyspace => Assert.True(keyspace is { Id: 0, Indexes: null }));
+        Assert.All(keyspaces, keyspace => Assert.Equal(0UL, keyspace.Definition.Id));
         return Task.CompletedTask;
     }
+
+    public Task DropAsync(ulong fence, KvKeyspaceInfo keyspace, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("A built-in keyspace cannot be dropped.");
+
+    public Task PrepareRestoreAsync(ulong fence, ulong revision, IEnumerable<KvLeaseId> leases,
+        CancellationToken cancellationToken) =>
+        RefusesRestore ? throw new KvUnavailableException("the ids cannot be raised")
+            : cluster.PrepareRestoreAsync(fence, revision, leases);
 }

@@ -1,10 +1,10 @@
 using KvStore.Backup;
 using KvStore.Backup.Standby;
 using KvStore.Client;
+using KvStore.Client.Indexes;
 using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Raft;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
@@ -26,7 +26,7 @@ public sealed class StandbyFollowerTests
                 && position.Begun == position.Applied)
                 scene.Check(position.Applied);
         }
-        scene.Source.Cluster.Users = [2];
+        scene.Source.Cluster.Users = ((SimulatedCluster)scene.Primary.Cluster).Users = [2];
         scene.Follower = scene.NewFollower();
         scene.Follow(3);
 
@@ -104,6 +104,7 @@ public sealed class StandbyFollowerTests
         };
         Done(scene.Source.Cluster.PutAsync("default", "a/deleted", "", null, default));
         scene.Follow(5);
+        Assert.Equal(scene.Source.Options.Retention ?? TimeSpan.Zero, scene.Role.Retention);
         if (!isPruned)
         {
             scene.Source.EndKvctl();
@@ -141,7 +142,7 @@ public sealed class StandbyFollowerTests
     }
 
     [Fact]
-    public void A_closed_primary_finishes_a_revocation_and_refuses_changes_to_users()
+    public void A_closed_primary_finishes_a_revocation_and_refuses_changes_to_users_and_quotas()
     {
         using var scene = new StandbyScene();
         var (source, world) = (scene.Source.Cluster, scene.Source.World);
@@ -158,8 +159,8 @@ public sealed class StandbyFollowerTests
         Assert.DoesNotContain(scene.Cluster.Entries("default"), entry => !entry.Lease.IsNone);
         Assert.Equal(NodeErrorReason.Standby,
             StandbyScene.ReasonOf(world, GroupId.Meta, new() { ChangeUsers = new() }));
-        Assert.Equal(CommandStatus.FailedPrecondition, StandbyScene.ResultOf(scene.World,
-            GroupId.Meta, new() { ChangeUsers = new() { IsFromFollower = true } }).Status);
+        Assert.Equal(NodeErrorReason.Standby, StandbyScene.ReasonOf(world, GroupId.Meta,
+            new() { ChangeClusterMap = new() { SetKeyspaceQuota = new() { KeyspaceId = 1, Bytes = 1 } } }));
     }
 
     [Fact]
@@ -190,6 +191,25 @@ public sealed class StandbyFollowerTests
 
         Assert.Throws<KvBackupException>(() => scene.Follow(5));
         Assert.Equal(4, StandbyScene.CountOpenRanges(scene.World));
+    }
+
+    [Fact]
+    public void Verify_finds_a_missing_user_index_and_keyspace()
+    {
+        using var scene = new StandbyScene();
+        scene.Source.Cluster.Users = [1];
+        scene.Follow(5);
+        var primary = (SimulatedCluster)scene.Primary.Cluster;
+        scene.Cluster.Users = [];
+        primary.Users = [1];
+        primary.Keyspaces[0] = primary.Keyspaces[0] with { Indexes = [new("a/", "name", new KvIndexField("/name"))] };
+        primary.Keyspaces.Add(new(9, "new", KvSharding.Anywhere));
+        primary.Ranges.Add(new(99, 1, 1, "new", KvRange.All));
+
+        Assert.Equal(
+            [$"index 'name' on 'a/' of '{primary.Keyspaces[0].Name}' is missing", "keyspace 'new' is missing",
+                "user '1' is missing"],
+            scene.Verify().Examples.Select(difference => $"{difference.Definition} {difference.Description}"));
     }
 
     [Fact]

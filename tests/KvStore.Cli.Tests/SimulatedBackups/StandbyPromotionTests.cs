@@ -12,6 +12,7 @@ public sealed class StandbyPromotionTests
     public void A_promotion_that_is_killed_after_any_step_can_be_repeated()
     {
         using var scene = new StandbyScene();
+        scene.Source.Cluster.Role = new() { PredecessorIds = ["earlier"] };
         scene.Follow(5);
         scene.Source.Save(3);
         var steps = 1;
@@ -21,7 +22,7 @@ public sealed class StandbyPromotionTests
         Assert.Equal(scene.Source.Covered[^1].Until, point);
         scene.Check(point);
         Assert.Equal(4, CountOpenRanges(scene.World));
-        Assert.Equal([scene.Source.Covered[^1].Last.ClusterId], scene.Role.PredecessorIds);
+        Assert.Equal([scene.Source.Covered[^1].Last.ClusterId, "earlier"], scene.Role.PredecessorIds);
         Assert.All(scene.Cluster.Entries("default"),
             entry => Assert.True(entry.ModRevision > scene.Source.Writes.Revision));
         scene.Follow(0);
@@ -82,10 +83,10 @@ public sealed class StandbyPromotionTests
     {
         using var scene = new StandbyScene();
         scene.Follow(5);
-        var site = (SimulatedSite)scene.Standby.Keyspaces;
-        site.RefusesIndexes = true;
+        var site = (SimulatedSite)scene.Standby.Changes;
+        site.RefusesRestore = true;
         Assert.Contains("too late", Assert.Throws<KvBackupException>(SwitchOver).Message, StringComparison.Ordinal);
-        site.RefusesIndexes = false;
+        site.RefusesRestore = false;
         Done(Switchover.ReopenAsync(scene.Primary, Done(scene.Primary.Calls.GetRoleAsync()), scene.Source, default));
 
         Assert.Throws<KvBackupException>(SwitchOver);

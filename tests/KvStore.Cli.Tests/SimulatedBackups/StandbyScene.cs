@@ -41,12 +41,12 @@ internal sealed class StandbyScene : IDisposable
     public SimulatedCluster Cluster { get; }
     public Site Standby { get; }
     public Site Primary { get; }
-    public Follower Follower { get; set; }
+    public StandbyFollower Follower { get; set; }
     public FollowedBackup Backup => new(Source.Storage, Source.UserKey);
     public KvClusterRole Role => Done(Standby.Calls.GetRoleAsync());
     public Switchover Switchover => new(Standby, Source, Source.Notices, SaveAsync);
 
-    public Follower NewFollower(KvStandbyOptions? options = null) =>
+    public StandbyFollower NewFollower(KvStandbyOptions? options = null) =>
         new(Standby, Backup, options ?? new(), Source, Source.Notices);
 
     /// <summary>Lets the backup run for some seconds, and then the follower until it has caught up.</summary>

@@ -4,6 +4,7 @@ using KvStore.Backup.Continuous;
 using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
+using KvStore.Backup.Standby;
 using KvStore.Cli.Tests.SimulatedBackups;
 using KvStore.Metamorphic.Stack;
 
@@ -13,6 +14,7 @@ namespace KvStore.Metamorphic.Disturbances;
 internal sealed class BackupAndRestore(TestCluster cluster)
 {
     private static readonly KvBackupOptions FullBackup = new() { Parallelism = 2 };
+    private static readonly string[] Harmless = ["trying again", "no keys", "being built"];
 
     private readonly MemoryStorage _storage = new(new KvctlLife(), cluster.Time);
     private readonly List<string> _warnings = [];
@@ -33,7 +35,8 @@ internal sealed class BackupAndRestore(TestCluster cluster)
     }
 
     /// <summary>Saves the current state and restores it into a new cluster. Returns the kind of backup.</summary>
-    public async Task<string> RestoreIntoNewClusterAsync()
+    /// <param name="disturbStandby">Disturbs a standby before its promotion, or is null for a restore.</param>
+    public async Task<string> RestoreIntoNewClusterAsync(Func<Task>? disturbStandby)
     {
         if (_log is null)
         {
@@ -48,6 +51,16 @@ internal sealed class BackupAndRestore(TestCluster cluster)
             await _log;
         }
         await cluster.ReplaceAsync();
+        await (disturbStandby is null ? RestoreAsync() : FollowAndPromoteAsync(disturbStandby));
+        // A restart makes the backup retry, an early backup may be empty, and a promotion builds the indexes. Any other
+        // warning reports a loss.
+        if (_warnings.Find(warning => !Harmless.Any(warning.Contains)) is { } loss)
+            throw new ViolationException($"the backup warned: {loss}");
+        return _log is null ? "FullBackup" : disturbStandby is null ? "ContinuousBackup" : "Standby";
+    }
+
+    private async Task RestoreAsync()
+    {
         using var client = cluster.Connect();
         var target = RestoreTarget.WholeCluster;
         var source = await RestoreSourceSelector.SelectAsync(_storage, target, at: null, null, cluster.Time.GetUtcNow(),
@@ -57,10 +70,19 @@ internal sealed class BackupAndRestore(TestCluster cluster)
             Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices),
         }.RunAsync(source, null, default);
         await UserRestorer.RunAsync(client.Users, source, KvRestoreUsers.With, default);
-        // A restart makes the backup retry, and an early backup may be empty. Any other warning reports a loss.
-        if (_warnings.Find(warning => !warning.Contains("trying again") && !warning.Contains("no keys")) is { } loss)
-            throw new ViolationException($"the backup warned: {loss}");
-        return _log is null ? "FullBackup" : "ContinuousBackup";
+    }
+
+    private async Task FollowAndPromoteAsync(Func<Task> disturb)
+    {
+        using var client = cluster.Connect();
+        var site = new Site(new ConnectedCluster(client), client.Cluster.Standby,
+            new ConnectedChanges(client, cluster.Time, Notices));
+        var backup = new FollowedBackup(_storage, UserKey: null);
+        var follower = new StandbyFollower(site, backup, new KvStandbyOptions(), cluster.Time, Notices);
+        for (var hasAdvanced = true; hasAdvanced;) hasAdvanced = await follower.StepAsync(default);
+        await disturb();
+        await new Promotion(site, backup, cluster.Time, Notices, _ => cluster.Time.SettleAsync())
+            .RunAsync(new KvPromotionOptions(), default);
     }
 
     private async Task RunLogAsync(KvContinuousBackupOptions options)

@@ -62,9 +62,19 @@ internal sealed class Disturber
     public async Task RestoreAsync()
     {
         await FinishHandOffAsync();
-        var source = await _backup.RestoreIntoNewClusterAsync();
+        // A promotion restarts the TTLs of leases, which leaves them in the same round only during the first one.
+        var usesStandby = _logStart is not null && _changeover < Schedule.StepsPerRound
+            && _client.Cluster.OldVersion is null;
+        var source = await _backup.RestoreIntoNewClusterAsync(usesStandby ? DisturbStandbyAsync : null);
         _client.ChangeOverToNewCluster(_changeover);
         Report($"RestoreFrom{source}", "", true);
+    }
+
+    private async Task DisturbStandbyAsync()
+    {
+        await _ranges.SplitAsync();
+        await _ranges.MoveAsync();
+        await _client.Cluster.RestartFromCheckpointsAsync();
     }
 
     private void BeginHandOff() => _handOff = _random.Chance(50) ? _ranges.SplitAsync() : _ranges.MoveAsync();

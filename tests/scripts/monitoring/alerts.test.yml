@@ -238,6 +238,17 @@ tests:
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 7m, exp_samples: [{ labels: '{alertname="KvStoreStandbyBehind"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 15m, exp_samples: [] }
+  - name: a standby is first loaded, approaches the retention period, recovers, and is loaded again
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_standby_lag_seconds{instance="1"}', values: '1800000000x2 2x2 250x2 2x2 1800000000x2' }
+      - { series: 'kvstore_standby_applied_timestamp_seconds{instance="1"}', values: '0x2 1800000000x8 0x2' }
+      - { series: 'kvstore_standby_retention_seconds{instance="1"}', values: '300x14' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 7m, exp_samples: [{ labels: '{alertname="KvStoreStandbyLosesHistory"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [{ labels: '{alertname="KvStoreStandbyLosesHistory"}', value: 1 }] }
   - name: an expected backup starts late
     interval: 1m
     input_series:

@@ -9,10 +9,10 @@ namespace KvStore.Backup.Standby;
 
 /// <summary>
 /// Keeps a standby up to date with a continuous backup. All progress is stored in the standby, so a follower can be
-/// killed at any time. A follower that starts later takes over, and the earlier one waits as long as
-/// the standby advances.
+/// killed at any time. A follower that starts later takes over, and the earlier one waits as long as the standby
+/// advances.
 /// </summary>
-internal sealed class Follower(Site site, FollowedBackup backup, KvStandbyOptions options, TimeProvider time,
+internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandbyOptions options, TimeProvider time,
     Notices notices)
 {
     /// <summary>
