@@ -50,6 +50,12 @@ internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandb
                 Warn($"{e.Message}; trying again");
                 pause = TimeSpan.FromSeconds(1);
             }
+            catch (KvPermissionDeniedException) when (_hasStarted && !options.WithoutUsers)
+            {
+                notices.Warn("the standby has the primary's users now, so the follower needs credentials of an "
+                    + "administrator of the primary");
+                throw;
+            }
             await Task.Delay(pause, time, cancellationToken).ConfigureAwait(false);
         }
         notices.Inform("the standby has been promoted");

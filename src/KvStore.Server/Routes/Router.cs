@@ -140,7 +140,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             headers.Add(CallerAuthenticator.Header, CallerAuthenticator.TextOf(caller));
         if (CallOrigins.AddressOf(CallOrigins.Of(context).Client) is { Length: > 0 } client)
             headers.Add(CallOrigins.Header, client);
-        if (context.RequestHeaders.Get(Protocol.CallHeaders.FollowerFence) is { } fence) headers.Add(fence);
+        var fence = context.GetHttpContext().Request.Headers[CallHeaders.FollowerFence].ToString();
+        if (fence.Length > 0) headers.Add(CallHeaders.FollowerFence, fence);
         if (Caller.Of(context).CreateEtcdUserHeader is { } create) headers.Add(Accounts.EtcdTokens.Header, create());
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } span } activity)
         {
