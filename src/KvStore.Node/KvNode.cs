@@ -271,6 +271,8 @@ public sealed class KvNode : IDisposable
 
     internal GroupCalls Calls => _runtime.Calls;
 
+    internal Forwarding.Forwarder Forwarder => _runtime.Forwarder;
+
     internal OutdatedReplicas Outdated => _runtime.Outdated;
 
     internal (ulong Recovered, ulong Synced) WalBatches => (_wal.RecoveredBatch, _wal.SyncedBatch);
@@ -387,6 +389,7 @@ public sealed class KvNode : IDisposable
     {
         if (_runtime.BeginStopping() && Failure is null)
         {
+            Forwarder.RefuseNewCalls();
             _runtime.Watches.EndAll(NodeError.Stopping);
             var drain = new GracefulShutdown(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
             foreach (var loop in _runtime.Workers.Loops) loop.Post(LoopInput.BeginDrain(drain));

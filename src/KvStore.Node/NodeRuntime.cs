@@ -6,6 +6,7 @@ using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
 using KvStore.Node.Expiry;
+using KvStore.Node.Forwarding;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
@@ -161,8 +162,9 @@ internal sealed class NodeRuntime
             Outdated, _background, room, random, logger);
         var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
-        _frames = new FrameRouter(
-            Peers, Membership, Registry, Workers, corrupt, Calls, sender, _receiver, _background, meter, time);
+        Forwarder = new Forwarder(Registry, RoundTrips, services, failure);
+        _frames = new FrameRouter(Peers, Membership, Registry, Workers, corrupt, Calls, sender, _receiver, _background,
+            meter, Forwarder, time);
 
         bool IsDiskScarce() => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes;
 
@@ -215,6 +217,7 @@ internal sealed class NodeRuntime
     public LeaseReadSwitch LeaseTrust { get; }
     public RoundTrips RoundTrips { get; } = new();
     public GroupCalls Calls { get; }
+    public Forwarder Forwarder { get; }
     public WatchHub Watches { get; }
     public LockWaits LockWaits { get; } = new();
     public PeerIdentities Peers { get; }

@@ -26,6 +26,7 @@ using KvStore.Server.Session;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Watches;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server;
 
@@ -36,6 +37,7 @@ internal sealed class ClientApi : IDisposable
     private readonly KvStoreServerOptions _options;
     private readonly NodeAccess _access;
     private readonly MemoryBudget _budget;
+    private readonly LargeResponses _largeResponses;
     private readonly WatchService _watches;
     private readonly EtcdApi _etcd;
     private readonly HttpBackend _http;
@@ -50,7 +52,9 @@ internal sealed class ClientApi : IDisposable
         var keyspaces = new KeyspaceNames(node);
         _budget = new MemoryBudget(node.MemoryPlan.LimitBytes, node.Memory, time);
         _etcd = new EtcdApi(options, node, ranges, router, access, disk, stopping);
+        _largeResponses = new LargeResponses(router.Timers);
         Pipeline = new RequestPipeline(
+            _largeResponses,
             _streams,
             _etcd.Calls,
             new ClusterIdCheck(Convert.ToHexStringLower(node.ClusterId.Span), () => node.Map?.Role?.PredecessorIds),
@@ -127,6 +131,15 @@ internal sealed class ClientApi : IDisposable
         web.Use(new HttpApi(_options, Pipeline, _http).Intercept);
         _etcd.CreateGateway(EtcdServices, authenticator).MapTo(web, metrics, _access.Metrics);
         web.MapGrpcHealthChecksService().Add(_streams.Count);
+    }
+
+    /// <summary>Returns the handlers for the calls that other nodes forward in peer frames.</summary>
+    public FrameCallServer CreateFrameServer(ITimeSource time, ILogger logger)
+    {
+        var server = new FrameCallServer(_budget, _streams, _largeResponses, time, logger);
+        NativeServices.BindService(server);
+        EtcdServices.BindService(server);
+        return server;
     }
 
     public void CloseWatches() => _watches.Close();

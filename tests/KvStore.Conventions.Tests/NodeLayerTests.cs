@@ -15,7 +15,8 @@ public sealed partial class NodeLayerTests
     [
         ["Admission", "Measures", "Memory", "Startup", "Time", "Transport", "Workers"],
         ["Apply", "Checkpoints", "Consensus", "Disk", "Replicas", "Snapshots", "NodeServices.cs", "WriteBatch.cs"],
-        ["Calls", "Leases", "Locks", "Reads", "Routing", "SnapshotReads", "Transactions", "Users", "Watches", "Writes"],
+        ["Calls", "Forwarding", "Leases", "Locks", "Reads", "Routing", "SnapshotReads", "Transactions", "Users",
+            "Watches", "Writes"],
         ["Backups", "Balancing", "Expiry", "HandOffs", "Indexes", "Keyspaces", "Leadership", "Membership",
             "Reconciliation", "Reports", "Scrubbing"],
         ["Runtime", "KvNode.cs", "NodeRuntime.cs", "NodeStatus.cs"],

@@ -39,6 +39,14 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void Forwarded_calls_are_served_at_most_once_under_faults()
+    {
+        var outcome = Simulator.Run(2, Short with { Workload = "register,counter", Forwards = true });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
+        Assert.InRange(outcome.Counts["calls forwarded in frames"], 100, long.MaxValue);
+    }
+
+    [Fact]
     public void Watches_tell_what_was_committed_under_faults()
     {
         var outcome = Simulator.Run(3, Short with { Workload = "watch", Duration = TimeSpan.FromSeconds(4) });

@@ -45,6 +45,9 @@ public sealed record SimulationOptions
     /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
     public bool Upgrades { get; init; }
 
+    /// <summary>Most calls go to another node first, which forwards them in peer frames.</summary>
+    public bool Forwards { get; init; }
+
     /// <summary>Receives the readable trace, unless it is null.</summary>
     public TextWriter? Trace { get; init; }
 }

@@ -89,9 +89,12 @@ internal sealed class JepsenRun
     private async Task<string?> WorkAsync(ProcessCluster cluster, LeaderFinder leaders, ClusterClient control,
         RecordingClientPool actors, CancellationToken cancellationToken)
     {
+        var site = new WorkloadContext(control, _recorder, _options.Directory, cluster, _faults, _options.Seed);
+        using var finished = new CancellationTokenSource();
+        var tracking = _options.CallsFollowers
+            ? site.Routing.TrackAsync(control, _workload.Keyspace, finished.Token) : Task.CompletedTask;
         try
         {
-            var site = new WorkloadContext(control, _recorder, _options.Directory, cluster, _faults, _options.Seed);
             await _workload.PrepareAsync(site, cancellationToken);
             var problem = await RunLoadWithFaultsAsync(cluster, leaders, control, actors, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
@@ -101,7 +104,9 @@ internal sealed class JepsenRun
         }
         finally
         {
+            await finished.CancelAsync();
             await _workload.CleanUpAsync();
+            await tracking;
         }
     }
 

@@ -11,7 +11,7 @@ internal static class RunCommand
     public const string Usage =
         "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 1|3|5] [--clients N] [--seed N] "
         + "[--out DIR] [--set NAME=VALUE[,…]] "
-        + "[--plant NAME] [--secure] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
+        + "[--plant NAME] [--secure] [--followers] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
         + "[--jitter 20ms] [--bandwidth MIB]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
@@ -22,7 +22,7 @@ internal static class RunCommand
     {
         var arguments = new Arguments(rest,
             ["workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server", "set", "kvctl",
-                "upgrade-from", "regions", "round-trip", "jitter", "bandwidth"], ["secure"]);
+                "upgrade-from", "regions", "round-trip", "jitter", "bandwidth"], ["secure", "followers"]);
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
@@ -38,6 +38,9 @@ internal static class RunCommand
         var isSecure = arguments.Has("secure");
         if (isSecure && !workload.SupportsTls)
             throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");
+        if (arguments.Has("followers") && !workload.PicksNodes)
+            throw new UsageException(
+                $"--followers: the workload {workload.Name} cannot choose its nodes; use http or etcd");
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
         if (arguments.EarlierServer() is { } earlier)
             nemeses = [.. nemeses, new UpgradeNemesis(earlier, arguments.Server(), nemeses)];
@@ -67,6 +70,7 @@ internal static class RunCommand
             Directory = Path.GetFullPath(directory),
             Server = arguments.Server(),
             Kvctl = isSecure ? arguments.Kvctl() : null,
+            CallsFollowers = arguments.Has("followers"),
             Plant = arguments.Text("plant"),
             Settings = ParseSettings(arguments.Text("set")),
         };

@@ -20,6 +20,8 @@ internal sealed record RunOptions
     public string? Kvctl { get; init; }
     /// <summary>The name of a planted bug to enable in the nodes, or null.</summary>
     public string? Plant { get; init; }
+    /// <summary>Whether clients send their requests to nodes that must forward them.</summary>
+    public bool CallsFollowers { get; init; }
     /// <summary>Further settings of the nodes, by name.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 

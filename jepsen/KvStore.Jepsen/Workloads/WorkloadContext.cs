@@ -13,6 +13,9 @@ namespace KvStore.Jepsen.Workloads;
 internal sealed record WorkloadContext(ClusterClient Client, Recorder Recorder, string Directory,
     ProcessCluster Cluster, FaultLog Faults, int Seed)
 {
+    /// <summary>Adjusts the choices of clients that pick a node for each request.</summary>
+    public FollowerRouting Routing { get; } = new(Cluster.Nodes.Count);
+
     /// <inheritdoc cref="ProcessCluster.Endpoints"/>
     public IReadOnlyList<string> Endpoints => Cluster.Endpoints;
 }

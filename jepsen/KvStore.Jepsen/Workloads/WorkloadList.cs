@@ -24,6 +24,9 @@ internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload>
 
     /// <summary>Whether its clients can switch to TLS during a run.</summary>
     public bool SupportsTls { get; init; } = true;
+
+    /// <summary>Whether its clients pick a node for each request. The SDK always calls the leader.</summary>
+    public bool PicksNodes { get; init; }
 }
 
 /// <summary>The registry of all workloads.</summary>
@@ -78,12 +81,12 @@ internal static class WorkloadList
         new("etcd", "gets, puts, compare-and-swaps and resumed watches through the etcd API, at any node",
             () => new EtcdWorkload(), EtcdHistory.Judge)
         {
-            SupportsTls = false,
+            SupportsTls = false, PicksNodes = true,
         },
         new("http", "increments through the HTTP API, which are retried and repeated with idempotency keys",
             () => new HttpWorkload(), CounterHistory.Judge)
         {
-            SupportsTls = false,
+            SupportsTls = false, PicksNodes = true,
         },
         new("progress", "calls and watches through every API and node, which must not hang",
             () => new ProgressWorkload(), ProgressHistory.Judge)
@@ -136,6 +139,6 @@ internal static class WorkloadList
                 Begin = () => new CombinedWorkload(first.Begin(), second.Begin(), second.Name),
                 Judge = (file, cancellationToken) => CombinedWorkload.Judge(file, first, second, cancellationToken),
                 CallsWaitForOthers = first.CallsWaitForOthers || second.CallsWaitForOthers,
-                SupportsTls = first.SupportsTls && second.SupportsTls,
+                SupportsTls = first.SupportsTls && second.SupportsTls, PicksNodes = false,
             };
 }

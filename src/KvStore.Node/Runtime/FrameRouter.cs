@@ -1,6 +1,7 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
+using KvStore.Node.Forwarding;
 using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
@@ -17,11 +18,14 @@ namespace KvStore.Node.Runtime;
 internal sealed class FrameRouter(
     PeerIdentities peers, NodeMembership membership, ReplicaRegistry registry, ReplicaWorkers workers,
     CorruptReplicaReplacer corrupt, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
-    BackgroundWorker background, RoundTripMeter roundTrips, ITimeSource time) : IFrameReceiver
+    BackgroundWorker background, RoundTripMeter roundTrips, Forwarder forwarder, ITimeSource time) : IFrameReceiver
 {
-    public void Received(NodeId from, PeerFrame frame)
+    public void Received(NodeId from, PeerFrame frame) => Received(from, frame, PeerConnection.Unidentified);
+
+    public void Received(NodeId from, PeerFrame frame, PeerConnection connection)
     {
         if (peers.IsOutdated(from)) return;
+        if (frame.Forwarding is { } batch) forwarder.Received(from, batch, connection);
         membership.Received(from, frame);
         roundTrips.Received(from, frame);
         if (AddresseeOfMetaLeader(frame) is { } addressee) MetaLeaderAddressed(addressee, from);
@@ -40,6 +44,7 @@ internal sealed class FrameRouter(
     {
         foreach (var loop in workers.Loops) loop.Post(LoopInput.Unreachable(node));
         calls.Unreachable(node);
+        forwarder.Unreachable(node);
     }
 
     private void MetaLeaderAddressed(ReplicaId addressee, NodeId leader)

@@ -34,6 +34,8 @@ public interface ITransport
 public interface IFrameReceiver
 {
     void Received(NodeId from, PeerFrame frame);
+    /// <summary>Called instead by a transport that can identify the sender's connection.</summary>
+    void Received(NodeId from, PeerFrame frame, PeerConnection connection) => Received(from, frame);
     /// <summary>
     /// Called when frames to the node may have been lost, because a connection broke or a queue overflowed.
     /// </summary>

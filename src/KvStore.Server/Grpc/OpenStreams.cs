@@ -61,7 +61,8 @@ internal sealed class OpenStreams() : PipelineStage(StageScope.Request)
         }
     }
 
-    private void Enter(HttpContext http)
+    /// <summary>Counts a request until its response is complete.</summary>
+    public void Enter(HttpContext http)
     {
         Interlocked.Increment(ref _open);
         // Count the stream as closed only when the response is complete, because its last bytes are still unwritten

@@ -23,7 +23,7 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
     private const int SmallBytesMax = EarlyAuthenticator.OpenRequestBytesMax;
 
     /// <summary>An uncompressed message up to this length cannot have enough objects to be counted.</summary>
-    private const int UnexaminedBytesMax = ParsingMemory.StepBytes / ParsedSize.BytesPerWireByteMax;
+    public const int UnexaminedBytesMax = ParsingMemory.StepBytes / ParsedSize.BytesPerWireByteMax;
 
     private readonly PipeReader _body = http.Request.BodyReader;
     private Reservation? _memory;

@@ -171,7 +171,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     /// <summary>
     /// Returns the channel to a node, or null if its address is unknown. Every forwarded call goes through it, so this
-    /// is the only place that knows how calls travel between nodes.
+    /// is the only place that knows how calls travel between nodes: in peer frames if possible, or else by gRPC.
     /// </summary>
     /// <param name="asLeaderOf">A group that the node must lead. A call is abandoned if it is replaced.</param>
     public CallInvoker? ChannelTo(NodeId id, GroupId? asLeaderOf = null)
@@ -181,13 +181,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             return null;
         var channel = _channels.GetOrAdd((id, address, tls is not null && takesTls(id)),
             static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this);
-        var leaderBefore = KnownLeader();
-        return channel.CreateCallInvoker().Intercept(new PeerCalls(id, IsLost, Timers));
-
-        NodeId KnownLeader() => asLeaderOf is { } group ? node.LeaderOf(group) : NodeId.None;
-
-        bool IsLost() => node.RoundTrips.Unresponsive.Contains(id)
-            || (KnownLeader() is var leader && leader != NodeId.None && leader != id && leader != leaderBefore);
+        var isLost = node.Forwarder.DetectLossOf(id, asLeaderOf);
+        return channel.CreateCallInvoker().Intercept(new PeerCalls(id, isLost, Timers))
+            .Intercept(new FrameCalls(node.Forwarder, id, isLost));
     }
 
     /// <summary>

@@ -64,6 +64,7 @@ internal sealed class ApiStage : IAsyncDisposable
                 [monitoring, Protocol.V1.Diagnostics.BindService(diagnostics)], disk, time,
                 _web.Lifetime.ApplicationStopping, environment.Encryption));
             _api.MapTo(_web, _metrics.Reader);
+            node.Forwarder.Start(_api.CreateFrameServer(time, environment.Logger));
             _healthPublisher = GrpcHealth.PublisherOf(_web.Services);
         }
         catch

@@ -31,6 +31,8 @@ internal sealed class PeerTls : IDisposable
     /// <summary>The stream from which the peer's decrypted data is read.</summary>
     public Stream Stream => _stream;
 
+    public X509Certificate2 Certificate => (X509Certificate2)_stream.RemoteCertificate!;
+
     /// <exception cref="IOException">The TLS handshake with the node failed.</exception>
     public static PeerTls Call(Socket socket, NodeTls tls, NodeId node)
     {
@@ -76,8 +78,7 @@ internal sealed class PeerTls : IDisposable
     }
 
     /// <summary>Returns why the peer's certificate does not belong to the node, or null if it does.</summary>
-    public string? Refusal(NodeTls tls, NodeId node) =>
-        tls.RefuseNode((X509Certificate2)_stream.RemoteCertificate!, node);
+    public string? Refusal(NodeTls tls, NodeId node) => tls.RefuseNode(Certificate, node);
 
     /// <summary>
     /// Encrypts a frame into a new pooled buffer, and returns the frame's buffer to the pool. All encrypted frames must

@@ -387,7 +387,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             SendHello(socket, tls, HelloTo(from));
             socket.ReceiveTimeout = 0;
             LinkTo(from)?.RedialNow();
-            var isCounted = tls is not null || Tls is null;
+            var isDowngraded = tls is null && Tls is not null;
+            var isCounted = !isDowngraded;
+            var connection = new PeerConnection((socket.RemoteEndPoint as IPEndPoint)?.Address, tls?.Certificate);
             var traffic = LinkTo(from)?.Traffic;
             PeerProgressAnnouncement? run = null;
             using var decompressor = new FrameDecompressor();
@@ -401,10 +403,12 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 var frame = frames.IsCompressed ? decompressor.Decode(body) : PeerFrame.Parser.ParseFrom(body);
                 // Calls read and write keys. A removed node's Raft messages pass, so that it learns of its removal.
                 if (tls is not null && frame.Calls.Count > 0 && WasRemoved(from)) frame.Calls.Clear();
+                // Without an answer to its greeting, the peer forwards by gRPC, where it may be able to use TLS.
+                if (isDowngraded) frame.Forwarding = null;
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
-                using (InlineWorkerExecution.Collect()) _receiver?.Received(from, frame);
+                using (InlineWorkerExecution.Collect()) _receiver?.Received(from, frame, connection);
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException

@@ -70,6 +70,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
     public static readonly ClusterFeature EntryUpdates = new(6, "one limit for all updates of a log entry");
+    public static readonly ClusterFeature ForwardingInFrames = new(6, "forwarding calls in peer frames");
     public static readonly ClusterFeature Indexes = new(6, "an index");
     public static readonly ClusterFeature Issuers = new(6, "trusting an issuer of tokens");
     public static readonly ClusterFeature Revocations = new(6, "revoking a certificate");

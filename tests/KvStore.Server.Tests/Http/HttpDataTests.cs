@@ -32,6 +32,38 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
     }
 
     [Fact]
+    public async Task A_large_result_of_a_forwarded_write_is_fetched_without_repeating_the_write()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("fetched");
+        var (users, text) = (cluster.Users, new string('x', 100_000));
+        await one.PutAsync("a", $$"""{"text":"{{text}}","list":[]}""");
+        foreach (var (i, server) in users.Servers.Index())
+            await EndToEnd.Patiently.UntilAsync(
+                () => server.Node!.Forwarder.TryReach(new((ulong)(2 - i))), "the node can forward in frames");
+        foreach (var api in (ApiClient[])[one, two, one, two])
+        {
+            var patched = await api.SendAsync("PATCH", "keys/a", """[{"op":"add","path":"/list/-","value":1}]""",
+                "Content-Type: application/json-patch+json");
+            Assert.Contains(text, patched.Expect(200).Text, StringComparison.Ordinal);
+        }
+        Assert.EndsWith("[1,1,1,1]}", (await two.GetAsync("keys/a")).Text, StringComparison.Ordinal);
+
+        var map = users.Servers[0].Node!.Map!;
+        var group = map.Resolve(map.FindKeyspace("fetched")!.Id, "a"u8)!.Group;
+        var leader = Array.FindIndex(users.Servers, server => server.Node!.Leads(group));
+        var peer = users.Homes[1 - leader].Options.TlsCertificateFile;
+        var reply = await Pipeline.FrameCall.MakeAsync(users.Servers[leader], peer, "root", "Get",
+            new Protocol.V1.GetRequest { Keyspace = "fetched", Key = Google.Protobuf.ByteString.CopyFromUtf8("a") });
+        Assert.Empty(reply.Response);
+        var channel = users.Dial(peer, leader);
+        Assert.Contains(text, (await FetchAsync()).Text, StringComparison.Ordinal);
+        Assert.Equal(global::Grpc.Core.StatusCode.Unavailable, (await FetchAsync()).Status);
+
+        Task<Access.AnyCall> FetchAsync() =>
+            Access.AnyCall.MakeAsync(channel, "Kv/Get", null, new() { { Routes.LargeResponses.Header, reply.Ticket } });
+    }
+
+    [Fact]
     public async Task Entity_tags_give_compare_and_swap()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("tags");

@@ -64,6 +64,23 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
+    public void A_node_with_TLS_ignores_forwarding_on_a_plain_connection()
+    {
+        using var tls = Open(1, TlsMode.Optional);
+        using var secure = new End(1, "cluster", tls: tls);
+        using var plain = new End(2, "cluster");
+        secure.Start([secure, plain]);
+        plain.Start([secure, plain]);
+        plain.SendUntilReceived(secure);
+        var frame = End.Frame(7, []);
+        frame.Forwarding = new() { Greeting = true };
+        plain.Transport.Send(new NodeId(1), frame);
+        do frame = secure.Take();
+        while (frame.Messages[0].GroupId != 7);
+        Assert.Null(frame.Forwarding);
+    }
+
+    [Fact]
     public void A_node_without_TLS_and_one_that_needs_it_say_so()
     {
         using var tls = Open(1, TlsMode.Required);

@@ -73,9 +73,14 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
     {
         var home = Cluster.Homes[1];
         var id = await nodes.Sdk.Cluster.AddNodeAsync(home.SpareAddress, home.OtherSpareAddress);
-        var node = Cluster.Dial(Cluster.Authority.MakeNode(id));
+        var certificate = Cluster.Authority.MakeNode(id);
+        var node = Cluster.Dial(certificate);
         Metadata asRoot = new() { { "kvstore-forwarded", "1" }, { CallerAuthenticator.Header, "1,root,127.0.0.1,0" } };
         Assert.Equal(StatusCode.OK, (await AnyCall.MakeAsync(node, "Users/List", null, asRoot)).Status);
+        await Cluster.AddAsync("roleless");
+        Assert.Null(await FrameRefusalAsync(certificate, "root"));
+        Assert.Equal(ErrorCode.PermissionDenied, (await FrameRefusalAsync(certificate, "roleless"))?.Code);
+        Assert.Equal(ErrorCode.Unauthenticated, (await FrameRefusalAsync(null, "root"))?.Code);
         using var session = await OpenSessionAsync(node);
 
         await nodes.Sdk.Cluster.RemoveNodeAsync(id);
@@ -84,6 +89,16 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
         Assert.Contains("was removed from the cluster", ended.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(ErrorCode.Unauthenticated, (await AnyCall.MakeAsync(node, "Users/List", null)).Code);
         Assert.Equal(ErrorCode.Unavailable, (await AnyCall.MakeAsync(node, "Users/List", null, asRoot)).Code);
+        Assert.Equal(ErrorReason.NodeRemoved, (await FrameRefusalAsync(certificate, "root"))?.Reason);
+
+        // The node serves the get, or reports that it is not the leader, only if it has admitted the caller.
+        async Task<Error?> FrameRefusalAsync(string? peer, string user)
+        {
+            var get = new GetRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") };
+            var reply = await Pipeline.FrameCall.MakeAsync(Cluster.Servers[0], peer, user, "Get", get);
+            return Error.Parser.ParseFrom(reply.Error) is var error && reply.Status != 0
+                && error.Code != ErrorCode.NotLeader ? error : null;
+        }
     }
 
     [Fact]

@@ -15,14 +15,24 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
     /// <summary>How many of 1,000 requests and responses are lost.</summary>
     public int LostOfThousand { get; set; }
 
+    /// <summary>Null if clients call every node directly.</summary>
+    public ForwardedCalls? Forwarding { get; init; }
+
     public Task<Reply<T>> CallAsync<T>(VirtualNode node, TimeSpan timeLimit,
         Action<VirtualNode, Action<Reply<T>>> request)
     {
         var reply = new TaskCompletionSource<Reply<T>>();
         cluster.Clock.After(timeLimit, () => reply.TrySetResult(Reply<T>.Lost));
-        if (!_random.ChanceIn(LostOfThousand)) cluster.Clock.After(Delay(node), () => Arrive(node, request, reply));
+        if (_random.ChanceIn(LostOfThousand)) return reply.Task;
+        if (Forwarding?.PickEntry(node) is not { } entry) Send(node, request, reply);
+        else
+            Send(entry, (_, answer) =>
+                Forwarding.Forward(entry, node, timeLimit, request, answer, () => Send(node, request, reply)), reply);
         return reply.Task;
     }
+
+    private void Send<T>(VirtualNode node, Action<VirtualNode, Action<Reply<T>>> request,
+        TaskCompletionSource<Reply<T>> reply) => cluster.Clock.After(Delay(node), () => Arrive(node, request, reply));
 
     private void Arrive<T>(VirtualNode node, Action<VirtualNode, Action<Reply<T>>> request,
         TaskCompletionSource<Reply<T>> reply)
@@ -38,6 +48,7 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
             if (life.HasEnded) return;
             try
             {
+                Forwarding?.Prepare(node);
                 request(node, answer =>
                 {
                     if (life.HasEnded || _random.ChanceIn(LostOfThousand)) return;

@@ -21,7 +21,7 @@ internal static class SimulateCommand
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
-                        [--paged-index] [--encryption] [--upgrade]
+                        [--paged-index] [--encryption] [--upgrade] [--forward]
                simulate --batch    reads one of these command lines per line of standard input
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
@@ -44,6 +44,7 @@ internal static class SimulateCommand
           --paged-index   gives the nodes a tiny index budget, and also flips bits in their index pages
           --encryption    encrypts the files, changes the keys at most starts, and rewrites the files meanwhile
           --upgrade       starts at the previous cluster version, and raises it during the faults
+          --forward       sends most calls through another node, which forwards them in peer frames
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
                           --seed varies the data, and --seconds cuts each phase short without judging it
@@ -71,7 +72,7 @@ internal static class SimulateCommand
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant", "faults",
                     "plants", "world", "commits"],
                 ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
-                    "large-cluster", "paged-index", "encryption", "upgrade"]), output);
+                    "large-cluster", "paged-index", "encryption", "upgrade", "forward"]), output);
         }
         catch (UsageException wrong)
         {
@@ -147,7 +148,7 @@ internal static class SimulateCommand
             OnlyFaults = arguments.Text("faults")?.Split(',') ?? [],
             HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
             MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
-            Encrypts = arguments.Has("encryption"),
+            Encrypts = arguments.Has("encryption"), Forwards = arguments.Has("forward"),
             PagesIndex = arguments.Has("paged-index"), Upgrades = arguments.Has("upgrade"),
             HasRegions = arguments.Has("regions") || arguments.Has("policies"),
         };

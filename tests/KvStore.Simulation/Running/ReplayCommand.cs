@@ -25,6 +25,7 @@ internal static class ReplayCommand
         if (options.PagesIndex) text.Append(" --paged-index");
         if (options.Encrypts) text.Append(" --encryption");
         if (options.Upgrades) text.Append(" --upgrade");
+        if (options.Forwards) text.Append(" --forward");
         return text.ToString();
     }
 }

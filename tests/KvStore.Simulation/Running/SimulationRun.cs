@@ -54,7 +54,7 @@ internal sealed class SimulationRun : IDisposable
         Findings = new Findings(() => Cluster.IsHalted = true);
         Machines = new Machines(this);
         Operator = new Operator(this);
-        ClientNetwork = new ClientNetwork(Cluster);
+        ClientNetwork = new ClientNetwork(Cluster) { Forwarding = options.Forwards ? new(this) : null };
         Freshness = new FreshnessCheck(Cluster.Clock, Findings)
         {
             TrustsLeases = TrustsLeases, FollowsKeys = options.MovesRanges,

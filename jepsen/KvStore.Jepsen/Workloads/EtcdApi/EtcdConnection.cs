@@ -12,7 +12,11 @@ internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random ran
     private readonly GrpcChannel[] _channels = [.. endpoints.Select(Open)];
     private int _node = random.Next(endpoints.Count);
 
-    public KV.KVClient Kv => new(_channels[_node]);
+    /// <summary>Null if any node may receive a request.</summary>
+    public FollowerRouting? Routing { get; init; }
+
+    /// <summary>An etcd keyspace has one range, so any key selects its leader.</summary>
+    public KV.KVClient Kv => new(_channels[Routing?.AvoidLeader(_node, key: "") ?? _node]);
 
     public Watch.WatchClient Watches => new(_channels[_node]);
 

@@ -17,6 +17,7 @@ internal sealed class EtcdWorkload : IWorkload
     private readonly ConcurrentDictionary<RecordingClient, EtcdConnection> _connections = new();
     private readonly EtcdRegisters _registers = new();
     private IReadOnlyList<string> _endpoints = [];
+    private FollowerRouting? _routing;
     private EtcdFeed? _feed;
 
     public string Keyspace => "etcd";
@@ -26,7 +27,7 @@ internal sealed class EtcdWorkload : IWorkload
     /// <summary>Waits until the cluster serves the etcd API, and reads the revision at which the feed starts.</summary>
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
-        _endpoints = site.Endpoints;
+        (_endpoints, _routing) = (site.Endpoints, site.Routing);
         using var etcd = new EtcdConnection(_endpoints, new Random(0));
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8(EtcdFeed.Prefix) };
         var limit = DateTime.UtcNow + StartTimeout;
@@ -85,5 +86,5 @@ internal sealed class EtcdWorkload : IWorkload
     }
 
     private EtcdConnection ConnectionOf(RecordingClient actor) =>
-        _connections.GetOrAdd(actor, _ => new EtcdConnection(_endpoints, actor.Random));
+        _connections.GetOrAdd(actor, _ => new EtcdConnection(_endpoints, actor.Random) { Routing = _routing });
 }

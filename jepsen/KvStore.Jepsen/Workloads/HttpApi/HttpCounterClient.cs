@@ -19,6 +19,9 @@ internal sealed class HttpCounterClient(HttpClient http, IReadOnlyList<string> e
 
     private int _attempts;
 
+    /// <summary>Null if any node may receive a request.</summary>
+    public FollowerRouting? Routing { get; init; }
+
     /// <summary>The client's most recent requests, which it may repeat.</summary>
     public KeyedIncrement?[] Recent { get; } = new KeyedIncrement?[32];
 
@@ -46,8 +49,9 @@ internal sealed class HttpCounterClient(HttpClient http, IReadOnlyList<string> e
         var error = "";
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout; await Task.Delay(Backoff))
         {
-            using var request = new HttpRequestMessage(
-                method, $"http://{endpoints[_attempts++ % endpoints.Count]}/v1/keyspaces/default/keys/{key}");
+            var node = _attempts++ % endpoints.Count;
+            using var request = new HttpRequestMessage(method,
+                $"http://{endpoints[Routing?.AvoidLeader(node, key) ?? node]}/v1/keyspaces/default/keys/{key}");
             complete(request);
             try
             {

@@ -22,11 +22,12 @@ internal sealed class HttpWorkload : IWorkload
 
     private readonly ConcurrentDictionary<RecordingClient, HttpCounterClient> _clients = new();
     private IReadOnlyList<string> _endpoints = [];
+    private FollowerRouting? _routing;
 
     /// <summary>Waits until every node accepts idempotency keys.</summary>
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
-        _endpoints = site.Endpoints;
+        (_endpoints, _routing) = (site.Endpoints, site.Routing);
         foreach (var endpoint in _endpoints)
             await new HttpCounterClient(Http, [endpoint], StartTimeout).IncrementAsync(new("start", "start", null));
     }
@@ -59,7 +60,7 @@ internal sealed class HttpWorkload : IWorkload
     }
 
     private HttpCounterClient ClientOf(RecordingClient actor) =>
-        _clients.GetOrAdd(actor, _ => new HttpCounterClient(Http, _endpoints, CallTimeout));
+        _clients.GetOrAdd(actor, _ => new HttpCounterClient(Http, _endpoints, CallTimeout) { Routing = _routing });
 
     private Task<bool> GetAsync(RecordingClient actor, string counter) =>
         actor.ReadAsync(counter, CounterHistory.Get, async _ => await ClientOf(actor).GetAsync(counter));

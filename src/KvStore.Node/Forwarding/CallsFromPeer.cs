@@ -1,0 +1,95 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Transport;
+using KvStore.Raft;
+
+namespace KvStore.Node.Forwarding;
+
+/// <summary>
+/// The calls that one peer has forwarded to this node. Each is served at most once. Except for <see cref="Reply"/>, the
+/// methods require the sender's lock.
+/// </summary>
+internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
+{
+    /// <summary>It exceeds the peer's own limit, because a write continues after its caller has given up.</summary>
+    public const int CallsMax = 2 * CallsToPeer.CallsMax;
+
+    private readonly Dictionary<ulong, IncomingCall> _running = [];
+
+    /// <summary>The highest id received. A call with a lower or equal id is a duplicate, or was overtaken.</summary>
+    private ulong _lastId;
+
+    public int Count => _running.Count;
+
+    /// <summary>Whether new calls are refused, because this node is stopping.</summary>
+    public bool IsClosed { get; set; }
+
+    public void Receive(ForwardingBatch batch, PeerConnection connection, MonotonicTime now)
+    {
+        List<IncomingCall>? accepted = null;
+        for (var i = 0; i < batch.Calls.Count; i++)
+        {
+            var request = batch.Calls[i];
+            if (request.Id <= _lastId) continue;
+            _lastId = request.Id;
+            if (IsClosed || _running.Count == CallsMax)
+            {
+                AddReply(request.Id, ForwardingOutcome.Refused);
+                continue;
+            }
+            var call = new IncomingCall(this, request, connection,
+                request.TimeoutMs == 0 ? null : now + TimeSpan.FromMilliseconds(request.TimeoutMs));
+            _running.Add(request.Id, call);
+            (accepted ??= []).Add(call);
+            if (accepted.Count < Forwarder.CallsPerWorkItem) continue;
+            ServeLater(accepted);
+            accepted = null;
+        }
+        if (accepted is not null) ServeLater(accepted);
+        for (var i = 0; i < batch.Cancelled.Count; i++)
+            if (_running.TryGetValue(batch.Cancelled[i], out var call)) host.Defer(call.Cancel);
+        // If the call has just completed, its reply arrives first, and this one is ignored.
+        for (var i = 0; i < batch.Awaited.Count; i++)
+            if (!_running.ContainsKey(batch.Awaited[i])) AddReply(batch.Awaited[i], ForwardingOutcome.Lost);
+    }
+
+    public void Reply(IncomingCall call, ForwardedReply reply)
+    {
+        bool isLast;
+        lock (sender.Lock)
+        {
+            reply.Id = call.Request.Id;
+            if (_running.GetValueOrDefault(reply.Id) != call) return;
+            _running.Remove(reply.Id);
+            sender.Next.Replies.Add(reply);
+            isLast = _running.Count == 0;
+        }
+        if (isLast) sender.Flush();
+        else sender.FlushSoon();
+    }
+
+    /// <summary>Cancels and forgets the calls of the peer's previous process.</summary>
+    public void Reset()
+    {
+        foreach (var call in _running.Values) host.Defer(call.Cancel);
+        _running.Clear();
+        _lastId = 0;
+    }
+
+    /// <summary>Cancels the calls whose deadline has passed, in case the peer's cancellation does not arrive.</summary>
+    public void Check(MonotonicTime now)
+    {
+        foreach (var call in _running.Values)
+            if (call.Deadline <= now && !call.IsCancellationRequested) host.Defer(call.Cancel);
+    }
+
+    private void AddReply(ulong id, ForwardingOutcome outcome) =>
+        sender.Next.Replies.Add(new ForwardedReply { Id = id, Outcome = outcome });
+
+    /// <summary>A handler may block, so it must not run on the thread that also receives Raft's messages.</summary>
+    private void ServeLater(List<IncomingCall> calls) => host.Defer(() =>
+    {
+        sender.PromiseFlush();
+        foreach (var call in calls) host.Serve(call);
+        sender.Flush();
+    });
+}

@@ -1,0 +1,91 @@
+using Google.Protobuf;
+using KvStore.Node.Forwarding;
+using KvStore.Node.Peer;
+using KvStore.Simulation.Running;
+using KvStore.Simulation.World;
+
+namespace KvStore.Simulation.Clients;
+
+/// <summary>
+/// Sends the calls of clients through another node, which forwards them in peer frames. A frame carries only the number
+/// of a call. It checks that a call is served at most once, never after a refusal, and gets its own reply.
+/// </summary>
+internal sealed class ForwardedCalls(SimulationRun run)
+{
+    public const string Name = "forwarding";
+
+    private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, Name);
+
+    /// <summary>The handlers of the calls that have been neither served nor refused.</summary>
+    private readonly Dictionary<ByteString, Action<IncomingCall>> _unserved = [];
+    private long _calls;
+
+    /// <summary>Starts the forwarding of a process that has not received a call before.</summary>
+    public void Prepare(VirtualNode node)
+    {
+        if (node.Node.Forwarder.Host is null && !node.Workers.IsStopped)
+            node.Node.Forwarder.Start(new VirtualForwardingHost(run.Cluster, node, Serve));
+    }
+
+    /// <summary>Returns the node that forwards a call to the target, or null if the client calls directly.</summary>
+    public VirtualNode? PickEntry(VirtualNode target) =>
+        _random.Pick(run.Cluster.Nodes) is var entry && entry != target && entry.IsUp ? entry : null;
+
+    /// <param name="sendDirectly">Stands for the gRPC call that a node makes if it cannot use frames.</param>
+    public async void Forward<T>(VirtualNode entry, VirtualNode target, TimeSpan timeLimit,
+        Action<VirtualNode, Action<Reply<T>>> request, Action<Reply<T>> answer, Action sendDirectly)
+    {
+        var (number, life) = (ByteString.CopyFromUtf8($"{++_calls}"), entry.Life);
+        var result = Reply<T>.Lost;
+        _unserved.Add(number, incoming =>
+        {
+            var server = target.Life;
+            incoming.Token.Register(() => incoming.Reply(new ForwardedReply { Outcome = ForwardingOutcome.Lost }));
+            request(target, served =>
+            {
+                if (server.HasEnded) return;
+                if (result.IsLost) result = served;
+                incoming.Reply(new ForwardedReply { Response = number });
+            });
+        });
+        try
+        {
+            var forwarder = entry.Node.Forwarder;
+            var call = new ForwardedCall { Request = number, TimeoutMs = (uint)timeLimit.TotalMilliseconds };
+            var pending = forwarder.TryReach(target.Id)
+                ? forwarder.TryForward(target.Id, call, forwarder.DetectLossOf(target.Id, asLeaderOf: null)) : null;
+            var reply = pending is null ? null : await AwaitAsync(pending, entry, timeLimit);
+            if (life.HasEnded) return;
+            if (reply is null or { Outcome: ForwardingOutcome.Refused })
+            {
+                if (!_unserved.Remove(number)) run.Findings.Report(Name, "a call was both served and refused");
+                sendDirectly();
+                return;
+            }
+            var isAnswered = reply.Outcome == ForwardingOutcome.Answered;
+            if (isAnswered && reply.Response != number) run.Findings.Report(Name, "a call got the reply of another");
+            run.Count(isAnswered ? "calls forwarded in frames" : "forwarded calls given up");
+            answer(isAnswered ? result : Reply<T>.Lost);
+        }
+        catch (LifeEndedException)
+        {
+            run.Cluster.Trace.Line(() => $"node {entry.Id} died while it forwarded a call");
+        }
+    }
+
+    /// <summary>Half of the callers cancel their calls, and the others rely on the deadline.</summary>
+    private async Task<ForwardedReply> AwaitAsync(PendingCall pending, VirtualNode entry, TimeSpan timeLimit)
+    {
+        var completed = run.Answers.Watch<bool>(entry, static _ => { });
+        if (_random.Chance(50)) run.Cluster.Clock.After(timeLimit, () => entry.WhenThawed(pending.Cancel));
+        var reply = await pending.Task;
+        completed(default);
+        return reply;
+    }
+
+    private void Serve(IncomingCall call)
+    {
+        if (_unserved.Remove(call.Request.Request, out var serve)) serve(call);
+        else run.Findings.Report(Name, "a call was served twice, or after it had been refused");
+    }
+}
