@@ -39,13 +39,12 @@ internal sealed class ForwardedCalls(SimulationRun run)
         var result = Reply<T>.Lost;
         _unserved.Add(number, incoming =>
         {
-            var server = target.Life;
-            incoming.Token.Register(() => incoming.Reply(new ForwardedReply { Outcome = ForwardingOutcome.Lost }));
+            var host = target.Node.Forwarder.Host!;
+            incoming.Token.Register(() => host.Defer(() => incoming.Reply(new() { Outcome = ForwardingOutcome.Lost })));
             request(target, served =>
             {
-                if (server.HasEnded) return;
                 if (result.IsLost) result = served;
-                incoming.Reply(new ForwardedReply { Response = number });
+                host.Defer(() => incoming.Reply(new() { Response = number }));
             });
         });
         try
