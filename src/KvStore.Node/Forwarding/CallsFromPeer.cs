@@ -85,7 +85,10 @@ internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
     private void AddReply(ulong id, ForwardingOutcome outcome) =>
         sender.Next.Replies.Add(new ForwardedReply { Id = id, Outcome = outcome });
 
-    /// <summary>A handler may block, so it must not run on the thread that also receives Raft's messages.</summary>
+    /// <summary>
+    /// Keeps the handlers off the thread that receives Raft's messages. They wait for the disk and for locks
+    /// asynchronously, so starting them in sequence delays the other calls only by their CPU time.
+    /// </summary>
     private void ServeLater(List<IncomingCall> calls) => host.Defer(() =>
     {
         sender.PromiseFlush();

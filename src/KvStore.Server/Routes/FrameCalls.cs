@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using KvStore.Node;
 using KvStore.Node.Forwarding;
 using KvStore.Node.Peer;
 using KvStore.Raft;
@@ -75,18 +76,27 @@ internal sealed class FrameCalls(Forwarder forwarder, NodeId peer, Func<bool> is
             return await continuation(request, context).ResponseAsync.ConfigureAwait(false);
         if (FailureOf(reply, context.Options) is { } failure) throw failure;
         if (reply.Ticket.Length == 0) return context.Method.ResponseMarshaller.Parse(reply.Response);
+        var fetch = new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host,
+            context.Options.WithHeaders(new Metadata { { LargeResponses.Header, reply.Ticket } }));
         try
         {
-            context.Options.Headers!.Add(LargeResponses.Header, reply.Ticket);
-            return await continuation(context.Method.RequestMarshaller.Parse(ByteString.Empty), context).ResponseAsync
+            return await continuation(context.Method.RequestMarshaller.Parse(ByteString.Empty), fetch).ResponseAsync
                 .ConfigureAwait(false);
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+        catch (RpcException e) when (!HoldsForServedCall(e))
         {
             // The cause is dropped, because a failure to connect would make the call appear to have had no effect.
             throw Lost($"has served the call, but its large response could not be fetched: {e.Status.Detail}");
         }
     }
+
+    /// <summary>
+    /// Whether the failure of a fetch does not claim that a write had no effect. Only the response of a read can be
+    /// too large for this node (<see cref="ForwardedMessageStream"/>).
+    /// </summary>
+    private static bool HoldsForServedCall(RpcException failure) => Errors.Of(failure) is { } error
+        ? error.OutcomeUnknown || error is { Code: NodeErrorCode.InvalidArgument, Reason: NodeErrorReason.MemoryFull }
+        : failure.StatusCode is StatusCode.Cancelled or StatusCode.DeadlineExceeded;
 
     private RpcException? FailureOf(ForwardedReply reply, in CallOptions options) => reply.Outcome switch
     {
