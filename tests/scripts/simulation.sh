@@ -41,6 +41,7 @@ simulate 2 --seconds 15 --workload etcd --clients 4
 simulate 1 --seconds 15 --workload watch-progress --clients 4
 simulate 1 --move-ranges --seconds 15 --workload standby --clients 2
 simulate 2 --move-ranges --seconds 10 --faults memory,kill
+simulate 1 --forward --move-ranges --seconds 15 --workload register,counter
 simulate 2 --paged-index --from 201 --seconds 40
 simulate 2 --paged-index --move-ranges --from 211 --seconds 15
 simulate 2 --encryption --from 301 --seconds 30 --clients 4
@@ -60,6 +61,7 @@ cat "$log"
 require 0.4 '^[0-9.]+ simulated hours' 'simulated hours'
 require 1000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 200 '^[0-9]+ hand-offs committed$' 'hand-offs'
+require 100 '^[0-9]+ calls forwarded in frames$' 'calls forwarded in frames'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
 require 50 '^[0-9]+ index queries compared' 'index queries'
 require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'
