@@ -4,7 +4,7 @@ using KvStore.Collections;
 
 namespace KvStore.Testing.Tests;
 
-/// <summary>The record of the tests of indexes that the cluster maintains.</summary>
+/// <summary>The record type that the tests of server-side indexes store.</summary>
 public sealed record Issue(int Id, [property: JsonPropertyName("short/name")] string? Slug = null)
 {
     public enum Stage { Open, Closed }

@@ -8,7 +8,9 @@ namespace KvStore.Bench;
 /// <param name="commit">Runs one transaction, and returns whether its conditions held.</param>
 internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<BalanceChange[], ValueTask<bool>> commit)
 {
-    /// <summary>A caller owns one key in each range and uses two, so that all ranges get the same load.</summary>
+    /// <summary>
+    /// Each caller has a key in each of the four ranges. Callers use different pairs of them, which spreads the load.
+    /// </summary>
     public const int KeysPerCaller = 4;
 
     /// <summary>The amount that each caller has moved. Null means that it must first set its balances.</summary>

@@ -28,7 +28,7 @@ public sealed class RequestViewTests(PipelineNode node) : IClassFixture<Pipeline
             Assert.True(await events.MoveNextAsync());
             Assert.Equal(MemoryPlan.BytesPerHttpStream, Node.Memory.StreamBytes);
         }
-        // A write ends the connection sooner than the next progress event would.
+        // The node notices the closed connection when it sends an event, so the test causes one.
         await node.Api().PutAsync("a", "1");
         await Patiently.UntilAsync(() => Node.Memory.StreamBytes == 0, "the watch is no longer counted");
     }

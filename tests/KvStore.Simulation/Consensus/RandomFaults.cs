@@ -36,7 +36,8 @@ internal sealed record RandomFaults
     public double IsolateLeader { get; init; }
 
     /// <summary>
-    /// How often clients propose; not a fault, but a busy log keeps replicas that are cut off from being elected.
+    /// How often clients propose. This is not a fault, but it affects elections, because a disconnected replica
+    /// cannot win one after its log has fallen behind.
     /// </summary>
     public double Propose { get; init; } = 0.3;
     public double Read { get; init; } = 0.05;

@@ -7,8 +7,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// Changes placement policies for as long as there are faults, and checks afterwards that the layout reaches the last
-/// ones. The check does not use the server's own comparison, except to confirm that it agrees.
+/// Changes placement policies while faults are injected, and checks afterwards that the replicas satisfy the final
+/// policies. The check has its own implementation of the rules, and also requires the server's verdict to agree.
 /// </summary>
 internal sealed class RandomPolicies
 {
