@@ -56,9 +56,11 @@ public sealed class Bank(KvClient client, TimeSpan pause)
     private async Task<int> TransferUntilAsync(Random random, Task stop)
     {
         var transfers = 0;
+        // Each caller has its own rate, so that the transfers do not arrive in bursts.
+        using var pace = pause > TimeSpan.Zero ? new PeriodicTimer((0.5 + random.NextDouble()) * pause) : null;
         while (!stop.IsCompleted)
         {
-            await Task.WhenAny(stop, Task.Delay(2 * random.NextDouble() * pause));
+            if (pace is not null) await pace.WaitForNextTickAsync();
             var (from, to) = (random.Next(Accounts), random.Next(Accounts));
             try
             {
