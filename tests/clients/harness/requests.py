@@ -17,6 +17,11 @@ def read_of(key: str) -> str:
     return rf"^GET \S+/keys/|^\S+Kv/\w+ .*{key}"
 
 
+def direct_read_of(key: str) -> str:
+    """Unlike `read_of`, it does not match a unary call, which the .NET SDK makes only through another node."""
+    return rf"^GET \S+/keys/|^\S+Kv/Session .*{key}"
+
+
 def write_of(key: str) -> str:
     """Matches the next write, which must be the first request that mentions the key."""
     return rf"(?i:\nidempotency-key:)|^\S+Kv/\w+ .*{key}"

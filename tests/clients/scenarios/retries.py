@@ -4,7 +4,7 @@ from typing import Any
 
 from harness.drivers import Call, Client, ClientError, Driver, error_of
 from harness.proxy import Interception
-from harness.requests import read_of, write_of
+from harness.requests import direct_read_of, read_of, write_of
 from harness.scenario import Lane, scenario
 from harness.stage import Stage
 from harness.waiting import growing, wait_until
@@ -83,8 +83,13 @@ def retries_reach_every_node(stage: Stage) -> None:
 @scenario(Lane.WAITING)
 def a_call_fails_over_from_a_node_that_has_gone(stage: Stage) -> None:
     kv = stage.connect_through_proxy(timeout=60)
-    kv.get(stage.name)
-    gone = stage.proxy.nodes_of(read_of(stage.name))[-1]
+
+    def read() -> list[int]:
+        kv.get(stage.name)
+        return stage.proxy.nodes_of(direct_read_of(stage.name))
+
+    # The .NET SDK logs the loss of a stream, and opens none to a node that has been slow to answer its probe.
+    gone = wait_until(read)[-1]
     stage.proxy.take_down(gone)
     assert kv.increment(stage.name) == 1
     assert any(stage.proxy.addresses[gone] in line for line in kv.logs())
