@@ -23,8 +23,8 @@ public sealed class KvCollection<T> where T : class
 {
     private readonly IKvOperations _keys;
     private readonly Schema<T> _schema;
-    private readonly RecordReader<T> _reader;
-    private readonly RecordWriter<T> _writer;
+    private readonly CollectionReader<T> _reader;
+    private readonly CollectionWriter<T> _writer;
     private readonly ServerIndexes<T> _server;
     private readonly IndexBuilder<T> _builder;
 
@@ -44,8 +44,8 @@ public sealed class KvCollection<T> where T : class
         ArgumentNullException.ThrowIfNull(indexes);
         _keys = keys;
         _schema = new Schema<T>(keys, Names.Validate(name, "a collection"), primaryKey, indexes);
-        _reader = new RecordReader<T>(keys, _schema);
-        _writer = new RecordWriter<T>(keys, _schema);
+        _reader = new CollectionReader<T>(keys, _schema);
+        _writer = new CollectionWriter<T>(keys, _schema);
         _server = new ServerIndexes<T>(keys, _schema);
         _builder = new IndexBuilder<T>(keys, _schema);
     }

@@ -304,7 +304,7 @@ public sealed class KvNode : IDisposable
     /// <summary>
     /// Whether this node has a running replica of the group, and therefore learns who the group's leader is.
     /// </summary>
-    public bool Hears(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
+    public bool RunsReplica(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
 
     /// <summary>
     /// Whether callers should wait for the group's changes on this node. That requires a running replica that does not

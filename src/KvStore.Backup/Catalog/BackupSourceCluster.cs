@@ -21,7 +21,7 @@ internal sealed record BackupSourceCluster(string Path, string ClusterId, DateTi
     /// so that a full backup of another cluster does not lock out a continuous backup that already runs there.
     /// </summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster.</exception>
-    public static void CheckForContinuousBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster)
+    public static void CheckForContinuousBackup(BackupCatalog backups, LogCatalog logs, RangeSurvey cluster)
     {
         if (Of(backups, logs).LastOrDefault() is not { } owner) return;
         if (owner.ClusterId != cluster.ClusterId)
@@ -36,7 +36,7 @@ internal sealed record BackupSourceCluster(string Path, string ClusterId, DateTi
     /// belongs to another cluster, because it is most likely a replacement that has not been restored yet.
     /// </summary>
     /// <exception cref="KvBackupException">The new backup would hide the data of another cluster.</exception>
-    public static void CheckForFullBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster,
+    public static void CheckForFullBackup(BackupCatalog backups, LogCatalog logs, RangeSurvey cluster,
         Notices notices)
     {
         var owners = Of(backups, logs).OrderBy(owner => owner.Time).ToList();
@@ -59,7 +59,7 @@ internal sealed record BackupSourceCluster(string Path, string ClusterId, DateTi
                 last.Ranges.ConvertAll(range => (range.Range, range.Through)));
     }
 
-    private string DescribeMismatch(ClusterSurvey cluster) =>
+    private string DescribeMismatch(RangeSurvey cluster) =>
         $"{Path} belongs to another cluster ({ClusterId}); this cluster is {cluster.ClusterId}";
 
     /// <summary>
@@ -68,7 +68,7 @@ internal sealed record BackupSourceCluster(string Path, string ClusterId, DateTi
     /// revisions also start over when a migration discards its history. That case is accepted, because the range
     /// reports the revision that it had reached, which is compared instead.
     /// </summary>
-    private void RequireNotBehind(ClusterSurvey cluster)
+    private void RequireNotBehind(RangeSurvey cluster)
     {
         foreach (var (range, revision) in Revisions)
             if (cluster.Ranges.TryGetValue(range, out var current)

@@ -10,7 +10,7 @@ namespace KvStore.Backup.Files;
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupLease))]
 [JsonSerializable(typeof(KeyspaceSet))]
-[JsonSerializable(typeof(StoredIndex))]
+[JsonSerializable(typeof(StoredIndexDefinition))]
 [JsonSerializable(typeof(SegmentManifest))]
 [JsonSerializable(typeof(StandbyPosition))]
 [JsonSerializable(typeof(PromotionMarker))]

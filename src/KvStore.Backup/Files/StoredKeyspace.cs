@@ -33,7 +33,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
 
     /// <summary>The definitions of the indexes, whose entries are never saved. Absent if there are none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public List<StoredIndex>? Indexes { get; init; }
+    public List<StoredIndexDefinition>? Indexes { get; init; }
 
     public static ulong IdOf(KvKeyspaceInfo? keyspace) => keyspace?.Created is null ? 0 : keyspace.Id;
 
@@ -43,7 +43,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
             QuotaBytes = keyspace.QuotaBytes ?? 0, CreatedSecond = keyspace.Created?.ToUnixTimeSeconds() ?? 0,
             FirstRevision = keyspace.FirstRevision, Etcd = keyspace.IsEtcd,
             Placement = StoredPlacement.Of(keyspace.Placement),
-            Indexes = keyspace.Indexes.Count == 0 ? null : [.. keyspace.Indexes.Select(StoredIndex.Of)],
+            Indexes = keyspace.Indexes.Count == 0 ? null : [.. keyspace.Indexes.Select(StoredIndexDefinition.Of)],
             SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? null
                 : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
         };

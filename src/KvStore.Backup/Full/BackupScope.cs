@@ -9,7 +9,7 @@ namespace KvStore.Backup.Full;
 /// <param name="Outages">The groups that the backup skips because they are unavailable.</param>
 /// <param name="Ranges">The ranges to save.</param>
 /// <param name="Missing">The keyspaces that were requested, but are unavailable.</param>
-internal sealed record BackupScope(KvClusterMap Map, ClusterSurvey Survey, GroupOutages Outages,
+internal sealed record BackupScope(KvClusterMap Map, RangeSurvey Survey, GroupOutages Outages,
     List<KvRangePlace> Ranges, List<string> Missing)
 {
     /// <summary>Whether the backup saves every keyspace.</summary>
@@ -27,7 +27,7 @@ internal sealed record BackupScope(KvClusterMap Map, ClusterSurvey Survey, Group
             && (options.Keyspaces is null || wanted.Exists(range => range.Group == group)));
         // Read the revisions of all ranges, including those that the backup does not save, because any of them can show
         // that the cluster was rebuilt.
-        var survey = await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, outages, cancellationToken)
+        var survey = await RangeSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, outages, cancellationToken)
             .ConfigureAwait(false);
         var missing = wanted.Where(range => !survey.Ranges.ContainsKey(range.Id)).Select(range => range.Keyspace)
             .Distinct().ToList();

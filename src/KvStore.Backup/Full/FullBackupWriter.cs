@@ -229,7 +229,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    private async Task WriteRangesAsync(PendingBackup backup, List<KvRangePlace> ranges, ClusterSurvey survey,
+    private async Task WriteRangesAsync(PendingBackup backup, List<KvRangePlace> ranges, RangeSurvey survey,
         CancellationToken cancellationToken)
     {
         var complete = backup.Manifest.Ranges.Where(range => range.Complete).Select(range => range.Range).ToHashSet();

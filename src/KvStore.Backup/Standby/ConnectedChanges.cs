@@ -22,7 +22,7 @@ internal sealed class ConnectedChanges(IKvClient standby, TimeProvider time, Not
                 await client.Keyspaces.SetQuotaAsync(keyspace.Name, null, cancellationToken).ConfigureAwait(false);
             var (indexes, kept) = (client.Keyspace(keyspace.Name).Indexes, keyspace.Indexes ?? []);
             foreach (var own in await indexes.ListAsync(cancellationToken: cancellationToken).ConfigureAwait(false))
-                if (!kept.Exists(index => index.ToJson() == StoredIndex.Of(own.Definition).ToJson()))
+                if (!kept.Exists(index => index.ToJson() == StoredIndexDefinition.Of(own.Definition).ToJson()))
                     await indexes.DropAsync(own.Definition.Prefix, own.Definition.Name, cancellationToken)
                         .ConfigureAwait(false);
         }

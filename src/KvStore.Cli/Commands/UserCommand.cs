@@ -105,7 +105,7 @@ internal static class UserCommand
             var password = hasPassword(parsed)
                 ? await PasswordInput.AskNewAsync(context.Console, user, token) : null;
             return await context.WithClientAsync(
-                client => rolesOfNewUser is null ? ChangeAsync(client) : ExistingUsers.CreateAsync(
+                client => rolesOfNewUser is null ? ChangeAsync(client) : UserCreation.CreateAsync(
                     () => ChangeAsync(client), user, password, rolesOfNewUser(parsed), client, context, token),
                 token);
 

@@ -47,7 +47,7 @@ internal sealed class Dispatcher
     private readonly SessionDirectory _sessions = new();
     private readonly RetryQueue _retries = new();
     private readonly SessionOpener _opener;
-    private readonly DeadlineTimer _pulse;
+    private readonly DeadlineTimer _deadlineTimer;
     private readonly long _leaderPollTicks;
     private readonly WriteIdSource _writeIds;
     private readonly List<Operation> _swept = [];
@@ -69,7 +69,7 @@ internal sealed class Dispatcher
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
         _opener = new SessionOpener(this, _sessions);
-        _pulse = new DeadlineTimer(_time, Sweep);
+        _deadlineTimer = new DeadlineTimer(_time, Sweep);
         if (shared is not null) return;
         topology.Refreshed = OnRefreshed;
         topology.LeaderChanged = _retries.MakeAllDue;
@@ -146,14 +146,14 @@ internal sealed class Dispatcher
     public void Submit(Operation operation)
     {
         Dispatch(operation);
-        _pulse.Beat();
+        _deadlineTimer.EnsureRunning();
     }
 
     public void Answered(Operation operation, ReadOnlySpan<byte> answer)
     {
         if (!operation.TryClaim())
         {
-            operation.LetGo();
+            operation.Release();
             return;
         }
         try
@@ -172,7 +172,7 @@ internal sealed class Dispatcher
     {
         if (!operation.TryClaim())
         {
-            operation.LetGo();
+            operation.Release();
             return;
         }
         take(operation, answer);
@@ -213,7 +213,7 @@ internal sealed class Dispatcher
         if (failure.Reason == KvErrorReason.Standby) _ = Topology.RefreshAsync();
         if (operation.IsClaimed)
         {
-            operation.LetGo();
+            operation.Release();
             return;
         }
         operation.Telemetry?.Failed(failure);
@@ -265,7 +265,7 @@ internal sealed class Dispatcher
     public void Close()
     {
         _disposed = true;
-        _pulse.Dispose();
+        _deadlineTimer.Dispose();
         foreach (var connection in Connections.Made) connection.Close();
         var left = new List<Operation>();
         _sessions.TakeExpired(long.MaxValue, left);
@@ -413,7 +413,7 @@ internal sealed class Dispatcher
             Internal.Log.Retrying(Log, operation.Attempts, operation.LastFailure!.Message);
         if (pause <= TimeSpan.Zero) Dispatch(operation);
         else _retries.Add(operation, Now + _backoff.ToTicks(pause));
-        _pulse.Beat();
+        _deadlineTimer.EnsureRunning();
     }
 
     private void OnRefreshed(Failure? failure)
@@ -445,7 +445,7 @@ internal sealed class Dispatcher
     {
         if (!operation.TryClaim())
         {
-            operation.LetGo();
+            operation.Release();
             return;
         }
         operation.Error = toException(operation, cause);

@@ -74,7 +74,7 @@ public sealed class KvLock : IAsyncDisposable
         }
         finally
         {
-            await LetGoAsync().ConfigureAwait(false);
+            await GiveUpLeaseAsync().ConfigureAwait(false);
         }
     }
 
@@ -85,13 +85,13 @@ public sealed class KvLock : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _released, 1) != 0) return;
-        await LetGoAsync().ConfigureAwait(false);
+        await GiveUpLeaseAsync().ConfigureAwait(false);
     }
 
     /// <summary>Revokes the lease, which also releases the lock.</summary>
-    private async Task LetGoAsync()
+    private async Task GiveUpLeaseAsync()
     {
-        await _hold.LetGoAsync(Fence).ConfigureAwait(false);
+        await _hold.GiveUpLeaseAsync(Fence).ConfigureAwait(false);
         _isReleased = true;
     }
 }

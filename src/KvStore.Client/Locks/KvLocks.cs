@@ -127,13 +127,14 @@ public sealed class KvLocks : IKvLocks
             }
             finally
             {
-                if (held is null) await LetGoAsync(lease, name).ConfigureAwait(false);
+                if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
             }
         }
     }
 
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
-    internal Task LetGoAsync(KvLease lease, string name) => new RecipeEnvironment(_client).LetGoAsync(lease, name);
+    internal Task GiveUpLeaseAsync(KvLease lease, string name) =>
+        new RecipeEnvironment(_client).GiveUpLeaseAsync(lease, name);
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

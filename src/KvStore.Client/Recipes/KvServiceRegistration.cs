@@ -67,7 +67,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         }
         catch
         {
-            if (_lease is not null) await _environment.LetGoAsync(_lease, _key).ConfigureAwait(false);
+            if (_lease is not null) await _environment.GiveUpLeaseAsync(_lease, _key).ConfigureAwait(false);
             throw;
         }
         using (ExecutionContext.SuppressFlow()) _keeping = Task.Run(KeepAsync, CancellationToken.None);
@@ -121,7 +121,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
                     await _client.Leases.GrantAsync(_timeToLive,
                         new KvLeaseOptions { NearKey = _key }, cancellationToken)
                         .ConfigureAwait(false));
-                if (old is not null) await _environment.LetGoAsync(old, _key).ConfigureAwait(false);
+                if (old is not null) await _environment.GiveUpLeaseAsync(old, _key).ConfigureAwait(false);
             }
             try
             {

@@ -116,7 +116,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     public ValueTask DisposeAsync() => new(_reserving.CloseAsync(() =>
     {
         lock (_gate) _disposed = true;
-        return LetGoAsync();
+        return ReleaseLockAsync();
     }));
 
     private Task<long> ReserveAndNextAsync(CancellationToken cancellationToken) => _reserving.RunAsync(async () =>
@@ -161,13 +161,13 @@ public sealed class KvUniqueIds : IAsyncDisposable
         catch (KvFencedException e)
         {
             Log.RecipeRetry(_environment.Log, key, e.Message);
-            await LetGoAsync().ConfigureAwait(false);
+            await ReleaseLockAsync().ConfigureAwait(false);
         }
     }
 
     private async Task TakeWorkerAsync(CancellationToken cancellationToken)
     {
-        await LetGoAsync().ConfigureAwait(false);
+        await ReleaseLockAsync().ConfigureAwait(false);
         var (others, first) = (_workers - 1, Random.Shared.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
@@ -211,7 +211,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
         }
     }
 
-    private async Task LetGoAsync()
+    private async Task ReleaseLockAsync()
     {
         KvLock? held;
         lock (_gate) (held, _held) = (_held, null);

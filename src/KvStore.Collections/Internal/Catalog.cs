@@ -7,7 +7,7 @@ namespace KvStore.Collections.Internal;
 /// The stored list of a collection's client-side indexes (docs/internals/formats/collections.md). Every write reads it
 /// in its transaction, so none can commit on the basis of an outdated list.
 /// </summary>
-internal sealed record Catalog(int Format, Dictionary<string, StoredIndex> Indexes)
+internal sealed record Catalog(int Format, Dictionary<string, CatalogEntry> Indexes)
 {
     public const int CurrentFormat = 1;
 

@@ -57,7 +57,7 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
         if (!await DeleteEntriesAsync(transaction, catalog, index.Name, cancellationToken).ConfigureAwait(false))
             return false;
         if (schema.StateOf(index, catalog) is null)
-            Store(transaction, catalog, index.Name, new StoredIndex(index.IsUnique, IndexState.Building));
+            Store(transaction, catalog, index.Name, new CatalogEntry(index.IsUnique, IndexState.Building));
         return true;
     }
 
@@ -93,7 +93,7 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
             transaction.Put(ProgressKey(index.Name), next);
             return false;
         }
-        Store(transaction, catalog, index.Name, new StoredIndex(index.IsUnique, IndexState.Ready));
+        Store(transaction, catalog, index.Name, new CatalogEntry(index.IsUnique, IndexState.Ready));
         return true;
     }
 
@@ -119,7 +119,7 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
     /// Stores an index's new state in the catalog, or removes the index if the state is null. Also deletes the saved
     /// progress of the index's build.
     /// </summary>
-    private void Store(IKvTransactionContext transaction, Catalog catalog, string index, StoredIndex? stored)
+    private void Store(IKvTransactionContext transaction, Catalog catalog, string index, CatalogEntry? stored)
     {
         if (stored is null) catalog.Indexes.Remove(index);
         else catalog.Indexes[index] = stored;

@@ -86,11 +86,11 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
         var hasRecords = await reader.ScanAsync(Records.Range, first, cancellationToken).AnyAsync(cancellationToken)
             .ConfigureAwait(false);
         return new Catalog(Catalog.CurrentFormat, (hasRecords ? [] : ClientIndexes)
-            .ToDictionary(index => index.Name, index => new StoredIndex(index.IsUnique, IndexState.Ready)));
+            .ToDictionary(index => index.Name, index => new CatalogEntry(index.IsUnique, IndexState.Ready)));
     }
 
     /// <summary>Returns the client-side indexes that the catalog lists, without a transaction.</summary>
-    public async Task<Dictionary<string, StoredIndex>> ReadClientIndexesAsync(CancellationToken cancellationToken)
+    public async Task<Dictionary<string, CatalogEntry>> ReadClientIndexesAsync(CancellationToken cancellationToken)
     {
         try
         {

@@ -46,7 +46,7 @@ internal sealed class ApplyWorker : NodeWorker
         _inbox.Post(job);
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         foreach (var job in _inbox.Drain())
         {
@@ -63,7 +63,7 @@ internal sealed class ApplyWorker : NodeWorker
         foreach (var applier in _touched)
         {
             applier.Touched = false;
-            applier.EndTurn();
+            applier.EndIteration();
         }
         _touched.Clear();
         return null;

@@ -57,7 +57,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     public GroupReplica Replica { get; } = replica;
 
-    /// <summary>Set by the worker for replicas that need <see cref="EndTurn"/> in the current iteration.</summary>
+    /// <summary>Set by the worker for replicas that need <see cref="EndIteration"/> in the current iteration.</summary>
     public bool Touched { get; set; }
 
     public CheckpointScheduler Checkpoint { get; } = new(store, services);
@@ -178,7 +178,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>Publishes the changes of the worker's current iteration.</summary>
-    public void EndTurn()
+    public void EndIteration()
     {
         if (_phase != ApplierPhase.Running || Replica.StoppedReason is not null) return;
         WakeReaders();

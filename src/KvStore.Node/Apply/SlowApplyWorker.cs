@@ -26,7 +26,7 @@ internal sealed class SlowApplyWorker : NodeWorker
         _inbox.Post((applier, entries));
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var jobs = _inbox.Drain();
         foreach (var (applier, entries) in jobs)

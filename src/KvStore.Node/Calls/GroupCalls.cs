@@ -132,7 +132,7 @@ internal sealed class GroupCalls : NodeWorker
                 });
     });
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         foreach (var work in _inbox.Drain()) work();
         var now = _time.Now;

@@ -51,7 +51,7 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
     /// <summary>Whether a file is being compressed, or is about to be. Thread-safe.</summary>
     public bool IsBusy => !_isPostponed && Stores().Any(store => store.Compressor.HasWork());
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var now = time.Now;
         if (now < _nextStep) return _nextStep;

@@ -18,7 +18,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
     /// <summary>Whether the node has begun to shut down.</summary>
     public bool IsStopping { get; set; }
 
-    public void Send(IReadOnlyList<RaftMessage> messages, LoopIteration turn)
+    public void Send(IReadOnlyList<RaftMessage> messages, LoopIteration iteration)
     {
         var (group, disk) = (replica.Group, services.Wal.Disk);
         for (var i = 0; i < messages.Count; i++)
@@ -27,7 +27,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             if (node == NodeId.None) continue;
             var kind = messages[i].Kind;
             var message = FrameCodec.Encode(group, messages[i]);
-            times.Tell(message, kind, turn.Now);
+            times.Tell(message, kind, iteration.Now);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
             (message.MemoryLevel, message.DeletableKeys) =
                 ((uint)services.Memory.Level, DeletionAdmission.KeysFor(services.Memory.FreeBytes));
@@ -44,7 +44,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             }
             if (kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)
                 (message.InFlightBytesMax, message.TakesStatePieces) = (_inFlightBytesMax, true);
-            turn.Frames.Add(node, message);
+            iteration.Frames.Add(node, message);
         }
     }
 }

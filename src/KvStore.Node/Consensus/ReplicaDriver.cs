@@ -272,15 +272,15 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>Discards the log up to a checkpoint, except for a tail that followers may still need.</summary>
-    public void Checkpointed(LogIndex index, LoopIteration turn)
+    public void Checkpointed(LogIndex index, LoopIteration iteration)
     {
         if (_stopped) return;
         // Advance the applied index to the checkpoint first. The apply worker reports that index only at the end of its
         // iteration, and a quick checkpoint may complete before that.
-        Applied(index, turn.Now);
+        Applied(index, iteration.Now);
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
-        _log.Truncate(index, slowest, _returning.RetentionFloor(turn.Now), turn);
+        _log.Truncate(index, slowest, _returning.RetentionFloor(iteration.Now), iteration);
     }
 
     /// <inheritdoc cref="ReplicaLog.Forget"/>
@@ -289,46 +289,46 @@ internal sealed class ReplicaDriver
     /// <inheritdoc cref="ReplicaLog.IsForgotten"/>
     public bool IsForgotten => _log.IsForgotten;
 
-    public void Durable(WalSubmission.Acknowledgement durable, LoopIteration turn)
+    public void Durable(WalSubmission.Acknowledgement durable, LoopIteration iteration)
     {
         _log.Acknowledge();
         if (_stopped) return;
         if (durable.Last > LogIndex.None)
         {
             Replica.Durable = LogIndex.Max(Replica.Durable, durable.Last);
-            _raft.Persisted(durable.Last, durable.Term, turn.Now);
-            _proposals.Logged(durable.Last, turn.Now);
+            _raft.Persisted(durable.Last, durable.Term, iteration.Now);
+            _proposals.Logged(durable.Last, iteration.Now);
         }
         if (durable.HardState is { } state) _raft.HardStatePersisted(state);
         if (durable.HardState is not null) Replica.HasStoredTerm = true;
-        Publish(turn.Now);
-        _messages.Send(durable.Messages, turn);
+        Publish(iteration.Now);
+        _messages.Send(durable.Messages, iteration);
     }
 
     /// <summary>Passes waiting proposals and reads to the Raft core, and carries out the core's output.</summary>
-    public void Gather(LoopIteration turn)
+    public void Gather(LoopIteration iteration)
     {
         if (_stopped)
         {
-            _log.SubmitRemoval(turn);
+            _log.SubmitRemoval(iteration);
             return;
         }
-        NoticeRole(turn.Now);
-        RefuseOnFullDisk(turn.Now);
-        _memory.RefuseGrowth(_proposals, turn.Now);
-        _leaderTasks.Run(turn.Now);
-        _renewals.MoveTo(_proposals, turn.Now);
+        NoticeRole(iteration.Now);
+        RefuseOnFullDisk(iteration.Now);
+        _memory.RefuseGrowth(_proposals, iteration.Now);
+        _leaderTasks.Run(iteration.Now);
+        _renewals.MoveTo(_proposals, iteration.Now);
         _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;
-        turn.Resume(this, _proposals.Fold(_raft, _clock, turn.Now));
-        turn.Resume(this, _reads.Begin(_raft, turn.Now));
+        iteration.Resume(this, _proposals.Fold(_raft, _clock, iteration.Now));
+        iteration.Resume(this, _reads.Begin(_raft, iteration.Now));
         while (_raft.HasReady)
         {
             var ready = _raft.TakeReady();
-            NoticeRole(turn.Now);
-            Publish(turn.Now);
-            CarryOut(ready, turn);
+            NoticeRole(iteration.Now);
+            Publish(iteration.Now);
+            CarryOut(ready, iteration);
         }
-        Publish(turn.Now);
+        Publish(iteration.Now);
     }
 
     /// <summary>
@@ -346,15 +346,15 @@ internal sealed class ReplicaDriver
         _proposals.RefuseGrowth(level, LogGrowthLimiter.Error(Replica.FullNode, level));
     }
 
-    private void CarryOut(Ready ready, LoopIteration turn)
+    private void CarryOut(Ready ready, LoopIteration iteration)
     {
-        _messages.Send(ready.Messages, turn);
-        if (!_log.TrySubmit(ready, turn)) _messages.Send(ready.MessagesAfterSync, turn);
-        if (ready.Committed.Count > 0) Apply(ready.Committed, turn.Now);
+        _messages.Send(ready.Messages, iteration);
+        if (!_log.TrySubmit(ready, iteration)) _messages.Send(ready.MessagesAfterSync, iteration);
+        if (ready.Committed.Count > 0) Apply(ready.Committed, iteration.Now);
         foreach (var state in ready.ReadStates)
             if (_reads.Answer(state) is { Count: > 0 } answered)
                 Replica.ApplyWorker.Post(ApplyJob.Read(Applier, answered));
-        foreach (var follower in ready.SnapshotsToSend) StartSnapshot(follower, turn.Now);
+        foreach (var follower in ready.SnapshotsToSend) StartSnapshot(follower, iteration.Now);
     }
 
     private void Apply(IReadOnlyList<Entry> committed, MonotonicTime now)

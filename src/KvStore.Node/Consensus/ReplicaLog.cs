@@ -31,19 +31,19 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
     /// Adds the state of a Ready to the iteration's WAL submission. Returns false if no sync is needed before its
     /// messages are sent.
     /// </summary>
-    public bool TrySubmit(Ready ready, LoopIteration turn)
+    public bool TrySubmit(Ready ready, LoopIteration iteration)
     {
-        if (ready.HardState is { } state) turn.Wal.HardStates.Add((Replica.Group, state));
+        if (ready.HardState is { } state) iteration.Wal.HardStates.Add((Replica.Group, state));
         if (ready.InstalledSnapshot is { } installed)
         {
-            turn.Wal.Records.Add(WalRecord.Reset(Replica.Group, installed.Index, installed.Term));
+            iteration.Wal.Records.Add(WalRecord.Reset(Replica.Group, installed.Index, installed.Term));
             _tail.Reset(installed.Index);
             services.Observer?.Reset(Replica, installed.Index, installed.Term);
         }
         if (ready.Entries.Count > 0)
         {
-            turn.Wal.Records.Add(WalRecord.Append(Replica.Group, ready.Entries));
-            clock.Observe(ready.Entries, turn.Now);
+            iteration.Wal.Records.Add(WalRecord.Append(Replica.Group, ready.Entries));
+            clock.Observe(ready.Entries, iteration.Now);
             _tail.Appended(ready.Entries);
             services.Observer?.Logged(Replica, ready.Entries);
         }
@@ -54,7 +54,7 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
         var (last, term) = ready.Entries.Count > 0 ? (ready.Entries[^1].Index, ready.Entries[^1].Term)
             : ready.InstalledSnapshot is { } snapshot ? (snapshot.Index, snapshot.Term)
             : (LogIndex.None, Term.None);
-        turn.Wal.Acknowledgements.Add(
+        iteration.Wal.Acknowledgements.Add(
             new WalSubmission.Acknowledgement(driver, last, term, ready.HardState, ready.MessagesAfterSync));
         return true;
     }
@@ -67,7 +67,7 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
     }
 
     /// <inheritdoc cref="ReplicaDriver.Checkpointed"/>
-    public void Truncate(LogIndex index, LogIndex? slowest, LogIndex? retentionFloor, LoopIteration turn)
+    public void Truncate(LogIndex index, LogIndex? slowest, LogIndex? retentionFloor, LoopIteration iteration)
     {
         var toForget = services.IndexToForget(Replica.Group);
         var until = _tail.Checkpointed(index, slowest, toForget, retentionFloor);
@@ -75,7 +75,7 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
         // still contain entries from before the start of the core's log (see Recovery.Start).
         var least = toForget == LogIndex.None ? raft.FirstIndex : raft.FirstIndex.Previous;
         if (until > index || until < least || until == LogIndex.None) return;
-        turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));
+        iteration.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));
         raft.Compact(until);
         NodeLogMessages.Checkpointed(services.Logger, Replica.Group, index, raft.FirstIndex);
     }
@@ -94,12 +94,13 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
     public void Forget() => _removal = RemovalStep.Wanted;
 
     /// <summary>Submits the record that <see cref="Forget"/> has requested, once no write is pending.</summary>
-    public void SubmitRemoval(LoopIteration turn)
+    public void SubmitRemoval(LoopIteration iteration)
     {
         if (_removal != RemovalStep.Wanted || !IsSynced) return;
         _removal = RemovalStep.Written;
         _submissionsInFlight++;
-        turn.Wal.Records.Add(WalRecord.Removed(Replica.Group));
-        turn.Wal.Acknowledgements.Add(new WalSubmission.Acknowledgement(driver, LogIndex.None, Term.None, null, []));
+        iteration.Wal.Records.Add(WalRecord.Removed(Replica.Group));
+        iteration.Wal.Acknowledgements.Add(
+            new WalSubmission.Acknowledgement(driver, LogIndex.None, Term.None, null, []));
     }
 }

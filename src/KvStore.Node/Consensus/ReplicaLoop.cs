@@ -29,7 +29,7 @@ internal sealed class ReplicaLoop : NodeWorker
     private readonly SortedList<GroupId, ReplicaDriver> _drivers = [];
     private readonly List<ReplicaDriver> _dirty = [];
     private readonly Stack<WalSubmission> _submissions = new();
-    private readonly LoopIteration _turn;
+    private readonly LoopIteration _iteration;
     private MonotonicTime _nextTick;
     private int _framesWaiting;
     private GracefulShutdown? _drain;
@@ -41,7 +41,7 @@ internal sealed class ReplicaLoop : NodeWorker
         _wal = wal;
         _tickInterval = heartbeatInterval / 5;
         _inbox = new Inbox<LoopInput>(this);
-        _turn = new LoopIteration(new OutgoingFrames(transport)) { Wal = new WalSubmission(this) };
+        _iteration = new LoopIteration(new OutgoingFrames(transport)) { Wal = new WalSubmission(this) };
     }
 
     public void Post(LoopInput input) => _inbox.Post(input);
@@ -59,33 +59,33 @@ internal sealed class ReplicaLoop : NodeWorker
 
     public override WorkerRole Role => WorkerRole.Replication;
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var inputs = _inbox.Drain();
         // Read the time after draining the inbox. A message that arrived while this thread was paused must not appear
         // older than it is, or a follower could vote before its leader's lease has expired.
-        _turn.Now = _time.Now;
+        _iteration.Now = _time.Now;
         foreach (var input in inputs) Take(input);
-        if (_turn.Now >= _nextTick) Tick();
-        if (_turn.Resuming.Count > 0 && _turn.Now >= _turn.ResumeAt)
+        if (_iteration.Now >= _nextTick) Tick();
+        if (_iteration.Resuming.Count > 0 && _iteration.Now >= _iteration.ResumeAt)
         {
-            foreach (var driver in _turn.Resuming) Mark(driver);
-            _turn.Resuming.Clear();
+            foreach (var driver in _iteration.Resuming) Mark(driver);
+            _iteration.Resuming.Clear();
         }
         foreach (var driver in _dirty)
         {
             driver.Dirty = false;
-            driver.Gather(_turn);
+            driver.Gather(_iteration);
         }
         _dirty.Clear();
-        if (!_turn.Wal.IsEmpty)
+        if (!_iteration.Wal.IsEmpty)
         {
-            _wal.Submit(_turn.Wal);
-            _turn.Wal = _submissions.TryPop(out var submission) ? submission : new WalSubmission(this);
+            _wal.Submit(_iteration.Wal);
+            _iteration.Wal = _submissions.TryPop(out var submission) ? submission : new WalSubmission(this);
         }
-        _turn.Frames.Send();
+        _iteration.Frames.Send();
         ContinueDrain();
-        return _turn.Resuming.Count > 0 && _turn.ResumeAt < _nextTick ? _turn.ResumeAt : _nextTick;
+        return _iteration.Resuming.Count > 0 && _iteration.ResumeAt < _nextTick ? _iteration.ResumeAt : _nextTick;
     }
 
     private void Take(LoopInput input)
@@ -116,17 +116,17 @@ internal sealed class ReplicaLoop : NodeWorker
         switch (input.Kind)
         {
             case LoopInputKind.ProposeBatch: driver.Propose(input.Batch); break;
-            case LoopInputKind.ProposeCommand: driver.Propose(input.Command, _turn.Now); break;
+            case LoopInputKind.ProposeCommand: driver.Propose(input.Command, _iteration.Now); break;
             case LoopInputKind.Read: driver.Read(input.Waiter); break;
-            case LoopInputKind.Applied: driver.Applied(input.Index, _turn.Now); break;
-            case LoopInputKind.Checkpointed: driver.Checkpointed(input.Index, _turn); break;
-            case LoopInputKind.SnapshotInstalled: driver.SnapshotInstalled(input.Installed, _turn.Now); break;
+            case LoopInputKind.Applied: driver.Applied(input.Index, _iteration.Now); break;
+            case LoopInputKind.Checkpointed: driver.Checkpointed(input.Index, _iteration); break;
+            case LoopInputKind.SnapshotInstalled: driver.SnapshotInstalled(input.Installed, _iteration.Now); break;
             case LoopInputKind.SnapshotSent: driver.SnapshotSent(input.Report); break;
             case LoopInputKind.SnapshotContinued: driver.SnapshotContinued(input.Report); break;
-            case LoopInputKind.Transfer: driver.Transfer(input.Node, _turn.Now); break;
-            case LoopInputKind.TakeOver: driver.TakeOver(input.Order, _turn.Now); break;
-            case LoopInputKind.CheckReplacement: driver.CheckReplacement(input.Check, _turn.Now); break;
-            case LoopInputKind.CountCopies: driver.CountCopies(input.Counting, _turn.Now); break;
+            case LoopInputKind.Transfer: driver.Transfer(input.Node, _iteration.Now); break;
+            case LoopInputKind.TakeOver: driver.TakeOver(input.Order, _iteration.Now); break;
+            case LoopInputKind.CheckReplacement: driver.CheckReplacement(input.Check, _iteration.Now); break;
+            case LoopInputKind.CountCopies: driver.CountCopies(input.Counting, _iteration.Now); break;
             case LoopInputKind.StoreCorrupt:
                 driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Corruption)); break;
             case LoopInputKind.Outdated:
@@ -142,7 +142,7 @@ internal sealed class ReplicaLoop : NodeWorker
     private void Add(ReplicaDriver driver)
     {
         _drivers.Add(driver.Replica.Group, driver);
-        driver.Start(_turn.Now);
+        driver.Start(_iteration.Now);
         Mark(driver);
     }
 
@@ -152,7 +152,7 @@ internal sealed class ReplicaLoop : NodeWorker
         foreach (var message in frame.Messages)
         {
             if (!_drivers.TryGetValue(new GroupId(message.GroupId), out var driver)) continue;
-            driver.Step(message, from, _turn.Now);
+            driver.Step(message, from, _iteration.Now);
             Mark(driver);
         }
     }
@@ -161,7 +161,7 @@ internal sealed class ReplicaLoop : NodeWorker
     {
         foreach (var acknowledgement in durable.Acknowledgements)
         {
-            acknowledgement.Driver.Durable(acknowledgement, _turn);
+            acknowledgement.Driver.Durable(acknowledgement, _iteration);
             if (acknowledgement.Driver.IsForgotten) _drivers.Remove(acknowledgement.Driver.Replica.Group);
             Mark(acknowledgement.Driver);
         }
@@ -178,11 +178,11 @@ internal sealed class ReplicaLoop : NodeWorker
 
     private void Tick()
     {
-        _nextTick = _turn.Now + _tickInterval;
+        _nextTick = _iteration.Now + _tickInterval;
         for (var i = 0; i < _drivers.Count; i++)
         {
             var driver = _drivers.GetValueAtIndex(i);
-            driver.Tick(_turn.Now);
+            driver.Tick(_iteration.Now);
             Mark(driver);
         }
     }
@@ -193,12 +193,12 @@ internal sealed class ReplicaLoop : NodeWorker
         var done = true;
         foreach (var driver in _drivers.Values)
         {
-            done &= driver.IsDrained(_turn.Now);
-            if (!driver.Drain(_turn.Now)) continue;
+            done &= driver.IsDrained(_iteration.Now);
+            if (!driver.Drain(_iteration.Now)) continue;
             Mark(driver);
             Wake();
         }
-        if (!done && _turn.Now < drain.Deadline) return;
+        if (!done && _iteration.Now < drain.Deadline) return;
         _drain = null;
         drain.LoopDone();
     }

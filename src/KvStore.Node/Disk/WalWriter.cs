@@ -74,7 +74,7 @@ internal sealed class WalWriter : NodeWorker
         Wake();
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         if (_isRoomWanted)
         {

@@ -100,7 +100,7 @@ internal sealed class Forwarder(ReplicaRegistry replicas, RoundTrips roundTrips,
         foreach (var link in Links()) link.SayGoodbye();
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var now = services.Time.Now;
         if (now < _nextCheck) return _nextCheck;

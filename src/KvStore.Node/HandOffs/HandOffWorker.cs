@@ -41,7 +41,7 @@ internal sealed class HandOffWorker : NodeWorker
         return delay.Task;
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         foreach (var work in _inbox.Drain()) work();
         var now = Now.Nanoseconds;

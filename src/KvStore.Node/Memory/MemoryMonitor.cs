@@ -66,7 +66,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
         return new MemoryReport(plan.LimitBytes, used, pressure.Level, uses);
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         pressure.StateBytes = LargestStateBytes();
         _reserved = ReserveForCopies();

@@ -78,7 +78,7 @@ internal sealed class HandOffWaits(IWorkerHost host, ITimeSource time, long byte
         Resume(static _ => true);
     }
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var now = time.Now;
         Resume(waiter => waiter.Until <= now || waiter.IsReady());

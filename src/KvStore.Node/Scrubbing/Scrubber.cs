@@ -81,7 +81,7 @@ internal sealed class Scrubber : NodeWorker
 
     public bool IsServed(long request) => Volatile.Read(ref _served) >= request;
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var now = _services.Time.Now;
         if (_unrepaired.Count > 0 && now >= _nextRepair) ContinueRepairs(now);

@@ -120,7 +120,7 @@ internal sealed class WatchHub : NodeWorker
     /// </summary>
     public void EndAll(NodeError error) => _inbox.Post(new Work(WorkKind.EndAll, null, Error: error));
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var now = _time.Now;
         foreach (var work in _inbox.Drain()) Do(work, now);

@@ -27,7 +27,7 @@ internal sealed class BackgroundWorker : NodeWorker
     /// </summary>
     public void AddTimer(Func<MonotonicTime, MonotonicTime?> timer) => _timers.Add(timer);
 
-    protected override MonotonicTime? Turn()
+    protected override MonotonicTime? RunIteration()
     {
         var posted = _inbox.Drain();
         foreach (var work in posted) work();

@@ -35,7 +35,7 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
         {
             try
             {
-                return Turn();
+                return RunIteration();
             }
             catch (Exception exception)
             {
@@ -49,7 +49,7 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
     /// <summary>
     /// Does all pending work. Returns the latest time at which to run again, or null to run only when woken.
     /// </summary>
-    protected abstract MonotonicTime? Turn();
+    protected abstract MonotonicTime? RunIteration();
 
     /// <summary>
     /// Fails every caller that still waits for this worker. After the node has failed, it is called instead of each

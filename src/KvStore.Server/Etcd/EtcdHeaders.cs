@@ -24,7 +24,7 @@ internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions, AccessGa
     /// replica, or if the caller may not learn it.
     /// </summary>
     public ResponseHeader Of(EtcdKeyspace keyspace) =>
-        Of(keyspace, node.Hears(keyspace.Group) && MayInspect(keyspace) ? revisions.Applied(keyspace) : 0);
+        Of(keyspace, node.RunsReplica(keyspace.Group) && MayInspect(keyspace) ? revisions.Applied(keyspace) : 0);
 
     /// <inheritdoc cref="AccessGate.MayInspect"/>
     public bool MayInspect(EtcdKeyspace keyspace) => gate.MayInspect(keyspace.Caller, keyspace.Name);

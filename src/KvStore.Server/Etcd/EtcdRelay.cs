@@ -25,7 +25,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         if (method is not { IsStream: false, ServiceName: "etcdserverpb.KV" or "etcdserverpb.Lease" }) return next;
         var effect = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases"
             ? CallEffect.Reads : CallEffect.Writes;
-        return call => keyspaces.Of(call.Context) is var keyspace && node.Hears(keyspace.Group)
+        return call => keyspaces.Of(call.Context) is var keyspace && node.RunsReplica(keyspace.Group)
             ? next(call) : RelayAsync(keyspace, call, effect, next);
     }
 
@@ -38,7 +38,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
     {
         var keyspace = keyspaces.Of(context);
-        return node.Hears(keyspace.Group)
+        return node.RunsReplica(keyspace.Group)
             ? here(request, context) : RelayAsync(keyspace, request, context, effect, here, there);
     }
 

@@ -18,7 +18,7 @@ internal sealed class EtcdRevisions(KvNode node)
     /// <exception cref="NodeException">This node's replica shows that the keyspace is being migrated.</exception>
     public void RequireOpen(EtcdKeyspace keyspace)
     {
-        if (node.Hears(keyspace.Group)) node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
+        if (node.RunsReplica(keyspace.Group)) node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
     }
 
     /// <summary>Returns the newest revision that this node has applied.</summary>

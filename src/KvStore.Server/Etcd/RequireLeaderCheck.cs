@@ -71,5 +71,5 @@ internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, T
         }
     }
 
-    private bool HasNone(GroupId group) => node.Hears(group) && node.LeaderOf(group) == NodeId.None;
+    private bool HasNone(GroupId group) => node.RunsReplica(group) && node.LeaderOf(group) == NodeId.None;
 }

@@ -32,5 +32,5 @@ internal sealed class SkewedTimeSource(ITimeSource inner, TimeSpan ahead, int ra
     }
 
     // The time gained in the first half of a cycle is lost in the second half.
-    private long Gaining(long inTurn) => inTurn < _strobe ? inTurn : (2 * _strobe) - inTurn;
+    private long Gaining(long inPeriod) => inPeriod < _strobe ? inPeriod : (2 * _strobe) - inPeriod;
 }

@@ -41,7 +41,7 @@ internal sealed class LockRequests(KvNode node, Router router, LockAccessRules c
             () => node.Locks.HomeOf(name) ?? throw NoMap(), static home => home, _ => here(), there);
 
     private ReplicaRequirement ReplicaFor(string name) =>
-        node.Locks.HomeOf(name) is { } home && node.Hears(home) && !node.Follows(home)
+        node.Locks.HomeOf(name) is { } home && node.RunsReplica(home) && !node.Follows(home)
             ? ReplicaRequirement.Leader : ReplicaRequirement.Any;
 
     private static NodeException NoMap() =>

@@ -37,9 +37,9 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     public NodeId Next(GroupId group, ReplicaRequirement wanted = ReplicaRequirement.Leader)
     {
         if (_staysHere || node.Leads(group)) return node.Id;
-        if (wanted == ReplicaRequirement.Any && node.Hears(group)) return node.Id;
+        if (wanted == ReplicaRequirement.Any && node.RunsReplica(group)) return node.Id;
         _asked = (group, (_firstGuess ??= guesses.Of(group)) + _refusals);
-        if (!node.Hears(group)) AvoidUnresponsive();
+        if (!node.RunsReplica(group)) AvoidUnresponsive();
         if (node.NodeToAsk(group, _hint, _asked.Guess) is var next && next != NodeId.None && next != node.Id)
             return next;
         throw new NodeException(

@@ -15,7 +15,7 @@ namespace KvStore.Server.Tls;
 /// <param name="logger">Receives a warning when connections are closed.</param>
 internal sealed class HandshakeLimit(string port, int computingMax, int idleMax, ILogger logger)
 {
-    private readonly SemaphoreSlim _turns = new(computingMax);
+    private readonly SemaphoreSlim _slots = new(computingMax);
     private readonly Lock _lock = new();
     /// <summary>The actions that close the idle connections, with the oldest first. Guarded by _lock.</summary>
     private readonly LinkedList<Action> _idle = [];
@@ -24,9 +24,9 @@ internal sealed class HandshakeLimit(string port, int computingMax, int idleMax,
     /// <param name="abort">Closes the connection. It may be called on any thread.</param>
     public ThrottledHandshakePipe Begin(IDuplexPipe transport, Action abort) => new(this, transport, abort);
 
-    public Task TakeTurnAsync(CancellationToken cancellationToken) => _turns.WaitAsync(cancellationToken);
+    public Task AcquireSlotAsync(CancellationToken cancellationToken) => _slots.WaitAsync(cancellationToken);
 
-    public void ReturnTurn() => _turns.Release();
+    public void ReleaseSlot() => _slots.Release();
 
     /// <summary>Counts a connection as idle until its read completes.</summary>
     public async ValueTask<ReadResult> AwaitClientAsync(ValueTask<ReadResult> reading, Action abort)

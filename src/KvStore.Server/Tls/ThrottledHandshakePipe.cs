@@ -11,7 +11,7 @@ internal sealed class ThrottledHandshakePipe(HandshakeLimit limit, IDuplexPipe t
     : PipeReader, IDuplexPipe
 {
     private readonly PipeReader _input = transport.Input;
-    private bool _hasTurn;
+    private bool _hasSlot;
     private bool _hasEnded;
 
     public PipeReader Input => this;
@@ -26,11 +26,11 @@ internal sealed class ThrottledHandshakePipe(HandshakeLimit limit, IDuplexPipe t
     public void End()
     {
         _hasEnded = true;
-        ReturnTurn();
+        ReleaseSlot();
     }
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        _hasEnded ? _input.ReadAsync(cancellationToken) : ReadInTurnAsync(cancellationToken);
+        _hasEnded ? _input.ReadAsync(cancellationToken) : ReadWithSlotAsync(cancellationToken);
 
     public override bool TryRead(out ReadResult result) => _input.TryRead(out result);
 
@@ -43,20 +43,20 @@ internal sealed class ThrottledHandshakePipe(HandshakeLimit limit, IDuplexPipe t
 
     public override void Complete(Exception? exception = null) => _input.Complete(exception);
 
-    private async ValueTask<ReadResult> ReadInTurnAsync(CancellationToken cancellationToken)
+    private async ValueTask<ReadResult> ReadWithSlotAsync(CancellationToken cancellationToken)
     {
         var reading = _input.ReadAsync(cancellationToken);
-        if (!reading.IsCompleted) ReturnTurn();
+        if (!reading.IsCompleted) ReleaseSlot();
         var read = await limit.AwaitClientAsync(reading, abort).ConfigureAwait(false);
-        if (_hasTurn) return read;
-        await limit.TakeTurnAsync(cancellationToken).ConfigureAwait(false);
-        _hasTurn = true;
+        if (_hasSlot) return read;
+        await limit.AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
+        _hasSlot = true;
         return read;
     }
 
-    private void ReturnTurn()
+    private void ReleaseSlot()
     {
-        if (_hasTurn) limit.ReturnTurn();
-        _hasTurn = false;
+        if (_hasSlot) limit.ReleaseSlot();
+        _hasSlot = false;
     }
 }

@@ -175,7 +175,7 @@ public sealed class Wal : IDisposable
             Seal();
         }
         if (!_hasRoom) CheckRoom();
-        return _hasRoom ? UseQuiet(now) : RoomCheckDelay;
+        return _hasRoom ? RunIdleWork(now) : RoomCheckDelay;
     }
 
     /// <summary>Deletes all spare segment files but one, to free disk space for other uses.</summary>
@@ -184,7 +184,7 @@ public sealed class Wal : IDisposable
     /// <summary>
     /// Uses idle time to prepare, in small steps, the disk space that later batches would otherwise wait for.
     /// </summary>
-    private TimeSpan? UseQuiet(MonotonicTime now)
+    private TimeSpan? RunIdleWork(MonotonicTime now)
     {
         if (!_segments.HasFreshSpace && (_isQuietKnown || _options.Quiet is null)) return null;
         _quietDue ??= now + QuietDelay;

@@ -13,7 +13,7 @@ internal static class SlowWrites
             for (var write = 0; write < BaselineLatency.BlockWrites; write++) Report(node,
                 TimeSpan.FromMilliseconds(1));
         cluster.RunFor(2 * BackgroundAdmission.Window);
-        cluster.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
+        cluster.IterationEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
     }
 
     private static void Report(VirtualNode node, TimeSpan latency) =>

@@ -20,7 +20,7 @@ public class SnapshotReadTests
         using var cluster = VirtualCluster.Started(1, nodes: 5);
         cluster.Put("a", "1");
         cluster.Put("z", "2");
-        Assert.Contains(cluster.Nodes, node => !node.Node.Hears(cluster.RangeOf("a").Group));
+        Assert.Contains(cluster.Nodes, node => !node.Node.RunsReplica(cluster.RangeOf("a").Group));
         var before = AppliedIndexes(cluster);
         foreach (var node in cluster.Nodes) Assert.Equal(["1", "2"], Read(cluster, Take(cluster, node), "a", "z"));
         Assert.Equal(before, AppliedIndexes(cluster));

@@ -62,7 +62,7 @@ public sealed class ApplyWorkerTests
     {
         using var cluster = VirtualCluster.Started(1);
         var seen = 0;
-        cluster.TurnEnded =
+        cluster.IterationEnded =
             (node, _) => seen += node.Workers.Workers.Count(worker => IsApplyWorker(worker) && !worker.IsBrief);
         cluster.Put("apple", new string('v', FastEntryClassifier.BytesMax));
         cluster.RunFor(TimeSpan.FromSeconds(1));

@@ -28,7 +28,7 @@ public class TransactionFailureTests
         {
             var value = $"{++round}";
             var turns = 0UL;
-            world.TurnEnded = (_, _) => turns++;
+            world.IterationEnded = (_, _) => turns++;
             var first = Submit(value);
             world.RunUntil(() => turns >= round * turnsPerRound, TransactionCluster.Enough);
             hadEnded = first.IsCompleted && cluster.Replicas.All(replica => replica.PreparedParts == 0);

@@ -31,7 +31,7 @@ public sealed class StallTests
             Show(Stall.OfLateTimer(new Worker(), Ms(800), new() { GarbageCollection = Ms(10) })));
 
         static string Turn(WorkerRole role, ThreadUsage usage) =>
-            Show(Stall.OfTurn(new Worker { Role = role }, Ms(800), usage));
+            Show(Stall.OfIteration(new Worker { Role = role }, Ms(800), usage));
 
         static string Show(Stall stall) =>
             string.Join(", ", stall.Parts.Select(part => $"{part.Cause} {(int)part.Time.TotalMilliseconds}"));
@@ -42,7 +42,7 @@ public sealed class StallTests
     {
         _clock.Advance(Ms(300));
         for (var worker = 0; worker < 3; worker++)
-            _monitor.Report(Stall.OfTurn(new Worker(), Ms(300), new() { GarbageCollection = Ms(290) }));
+            _monitor.Report(Stall.OfIteration(new Worker(), Ms(300), new() { GarbageCollection = Ms(290) }));
 
         Assert.Equal(["garbage_collection"], CountedCauses());
         Assert.Equal(0.3, _monitor.MeasureSeconds().Sum(seconds => seconds.Value), precision: 6);
@@ -66,7 +66,7 @@ public sealed class StallTests
         void StallFor(int milliseconds)
         {
             _clock.Advance(Ms(milliseconds));
-            _monitor.Report(Stall.OfTurn(new Worker(), Ms(milliseconds), new() { Disk = Ms(milliseconds) }));
+            _monitor.Report(Stall.OfIteration(new Worker(), Ms(milliseconds), new() { Disk = Ms(milliseconds) }));
         }
     }
 

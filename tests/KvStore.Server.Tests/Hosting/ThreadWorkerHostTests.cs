@@ -17,7 +17,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
 
     public void Dispose()
     {
-        _clock.LetGo();
+        _clock.Release();
         _host.Stop();
     }
 
@@ -50,7 +50,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         }
         Assert.True(second.Ran.WaitOne(TimeLimit) && slow.Ran.WaitOne(TimeLimit));
         Assert.Equal(Environment.CurrentManagedThreadId, first.Thread);
-        _clock.LetGo();
+        _clock.Release();
         wakeFirst.Wake();
         Assert.True(first.Ran.WaitOne(TimeLimit));
         while (first.Turns < 2) Assert.True(first.Ran.WaitOne(TimeLimit));
@@ -82,7 +82,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
             wakeup.Wake();
             worker.IsBrief = false;
         }
-        _clock.LetGo();
+        _clock.Release();
         Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
@@ -99,7 +99,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         self = StartHeld(worker);
         using (InlineWorkerExecution.Collect()) self.Wake();
         Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Turns, worker.Thread));
-        _clock.LetGo();
+        _clock.Release();
         while (worker.Turns < 2) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
@@ -162,7 +162,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         });
         borrower.Start();
         Assert.True(entered.Wait(TimeLimit));
-        _clock.LetGo();
+        _clock.Release();
         var stopper = new Thread(_host.Stop);
         stopper.Start();
         Assert.False(stopper.Join(TimeSpan.FromMilliseconds(50)));
@@ -173,7 +173,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     }
 
     /// <summary>
-    /// Starts a worker whose thread is blocked between two iterations until <see cref="HeldClock.LetGo"/>. Otherwise,
+    /// Starts a worker whose thread is blocked between two iterations until <see cref="HeldClock.Release"/>. Otherwise,
     /// that thread would immediately run the iteration that the test wants another thread to run inline.
     /// </summary>
     private IWakeup StartHeld(Recorder worker)
@@ -192,7 +192,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         private readonly BootTimeSource _time = new();
         private readonly ConcurrentDictionary<string, ManualResetEventSlim> _held = [];
-        private readonly ManualResetEventSlim _letGo = new();
+        private readonly ManualResetEventSlim _released = new();
 
         public MonotonicTime Now
         {
@@ -201,7 +201,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
                 if (Thread.CurrentThread.Name is { } name && _held.TryGetValue(name, out var held))
                 {
                     held.Set();
-                    _letGo.Wait();
+                    _released.Wait();
                 }
                 return _time.Now;
             }
@@ -211,7 +211,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
 
         public void WaitUntilHeld(IWorker worker) => Assert.True(_held[worker.Name].Wait(TimeLimit));
 
-        public void LetGo() => _letGo.Set();
+        public void Release() => _released.Set();
     }
 
     private sealed class Recorder : IWorker

@@ -31,7 +31,7 @@ public sealed class SlowClientTests : IAsyncLifetime
     {
         using var channel = EtcdNode.Dial(_nodes.Endpoints[0]);
         var revision = await new EtcdCaller(channel.CreateCallInvoker()).PutAsync("key", new string('x', ValueBytes));
-        var holder = (ulong)(_nodes.Server(1).Node!.Hears(_nodes.Server(1).Node!.Map!.Ranges
+        var holder = (ulong)(_nodes.Server(1).Node!.RunsReplica(_nodes.Server(1).Node!.Map!.Ranges
             .Single(range => range.IsEtcd).Group) ? 1 : 2);
         var get = new GetRequest { Keyspace = "etcd", Key = Key };
         var header = (await new Kv.KvClient(channel).GetAsync(get)).Header;

@@ -21,23 +21,23 @@ internal sealed class ReplicaWatch
             _onNode[(int)node.Id.Value].Clear();
             return new NodeObserver(this, node);
         };
-        cluster.TurnEnded = (node, _) => AfterTurn(node);
+        cluster.IterationEnded = (node, _) => AfterIteration(node);
         cluster.Network.Sent = Sent;
     }
 
     /// <summary>Called for each replica of a node after every turn of the node's workers.</summary>
-    public Action<GroupReplica>? TurnEnded { get; set; }
+    public Action<GroupReplica>? IterationEnded { get; set; }
 
     /// <summary>
     /// Role and commit index are read from what a replica publishes, after every turn of its node's workers.
     /// </summary>
-    private void AfterTurn(VirtualNode node)
+    private void AfterIteration(VirtualNode node)
     {
         foreach (var (replica, live) in _onNode[(int)node.Id.Value])
         {
             var view = live.View;
             _book.Look(replica, view.Term, view.IsLeader, live.Commit);
-            TurnEnded?.Invoke(live);
+            IterationEnded?.Invoke(live);
         }
     }
 

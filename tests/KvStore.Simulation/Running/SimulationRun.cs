@@ -80,7 +80,7 @@ internal sealed class SimulationRun : IDisposable
         if (options.MovesRanges)
         {
             _handOffs = new RandomHandOffs(this, _plan);
-            replicas.TurnEnded = replica =>
+            replicas.IterationEnded = replica =>
             {
                 if (Owners.Observe(replica) is { } changed) CrossGroup.Log.Look(changed);
             };

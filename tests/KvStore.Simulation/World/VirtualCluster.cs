@@ -116,7 +116,7 @@ internal sealed class VirtualCluster : IDisposable
     public MemoryStorage.CompressionCounts? Compression { get; init; }
 
     /// <summary>Called after each turn of a worker.</summary>
-    public Action<VirtualNode, VirtualWorker>? TurnEnded { get; set; }
+    public Action<VirtualNode, VirtualWorker>? IterationEnded { get; set; }
 
     /// <summary>Creates the observer of a node's replicas at its next start, or returns null for none.</summary>
     public Func<VirtualNode, IReplicaObserver?> Observe { get; set; } = static _ => null;
@@ -227,7 +227,7 @@ internal sealed class VirtualCluster : IDisposable
             worker.RunTurn();
             // A turn takes time, so that no two inputs of a loop have the same timestamp.
             Clock.Advance(Clock.Now + TimeSpan.FromMicroseconds(1 + Random.Next(20)));
-            TurnEnded?.Invoke(node, worker);
+            IterationEnded?.Invoke(node, worker);
             return;
         }
         if (Clock.NextEvent is { } due) next = Math.Min(next, due.Nanoseconds);

@@ -10,5 +10,5 @@ internal sealed class AcquiredLock(KvClient client, LockCalls calls, KvLease lea
     public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) =>
         calls.ReleaseAsync(fence.Lock, fence.Token, cancellationToken);
 
-    public Task LetGoAsync(KvFence fence) => client.Locks.LetGoAsync(lease, fence.Lock);
+    public Task GiveUpLeaseAsync(KvFence fence) => client.Locks.GiveUpLeaseAsync(lease, fence.Lock);
 }

@@ -13,7 +13,7 @@ internal sealed class FakeLock(CancellationToken lost, Action? released) : ILock
 
     public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task LetGoAsync(KvFence fence)
+    public Task GiveUpLeaseAsync(KvFence fence)
     {
         released?.Invoke();
         return Task.CompletedTask;

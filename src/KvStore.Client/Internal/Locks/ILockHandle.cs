@@ -14,5 +14,5 @@ internal interface ILockHandle
     /// <summary>
     /// Gives up the lease. The lock is released when the lease is revoked or expires, if it is still held then.
     /// </summary>
-    Task LetGoAsync(KvFence fence);
+    Task GiveUpLeaseAsync(KvFence fence);
 }

@@ -23,7 +23,7 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 
     private readonly ConcurrentQueue<Operation> _completed = new();
     private long _drained;
-    private long _drainedAtLastPulse;
+    private long _drainedAtLastTick;
 
     /// <summary>
     /// Returns true if this thread is running continuations. The caller then does not need to flush the sender, because
@@ -95,8 +95,8 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
     public void DrainIfStuck()
     {
         var drained = Interlocked.Read(ref _drained);
-        if (drained == _drainedAtLastPulse) DrainElsewhere();
-        _drainedAtLastPulse = drained;
+        if (drained == _drainedAtLastTick) DrainElsewhere();
+        _drainedAtLastTick = drained;
     }
 
     private void Signal(Operation operation)

@@ -152,14 +152,14 @@ internal sealed class Operation
     public void ReleaseAfterSignal()
     {
         if (Cancelled) DropHolder();
-        else LetGo();
+        else Release();
     }
 
     /// <summary>
     /// Releases the reference of the queue or stream that holds the operation. For a write, also releases its sequence
     /// number in the client session.
     /// </summary>
-    public void LetGo()
+    public void Release()
     {
         DropSession();
         DropHolder();

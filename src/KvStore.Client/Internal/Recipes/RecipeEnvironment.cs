@@ -39,7 +39,7 @@ internal sealed class RecipeEnvironment(IKvClient client)
         error is KvException { IsTransient: true } ? Pause(attempt) : RefusalBackoff.After(attempt);
 
     /// <summary>Revokes a lease, or leaves it to expire if the cluster is unreachable.</summary>
-    public async Task LetGoAsync(KvLease lease, string name)
+    public async Task GiveUpLeaseAsync(KvLease lease, string name)
     {
         try
         {

@@ -150,7 +150,7 @@ internal sealed class SessionStream
                 if (bytes > 0 && bytes + operation.Key.Length + operation.Value.Length > bytesMax) break;
                 if (operation.IsClaimed)
                 {
-                    operation.LetGo();
+                    operation.Release();
                     continue;
                 }
                 if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();

@@ -34,7 +34,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     {
         if (operation.IsClaimed)
         {
-            operation.LetGo();
+            operation.Release();
             return;
         }
         Failure? failure = null;

@@ -127,7 +127,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
     /// </summary>
     private sealed class Results<T>(HttpContext http) : IServerStreamWriter<T>
     {
-        private readonly SemaphoreSlim _turn = new(1);
+        private readonly SemaphoreSlim _gate = new(1);
         private bool _isClosed;
 
         public WriteOptions? WriteOptions { get; set; }
@@ -136,7 +136,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
 
         public async Task WriteAsync(T message, CancellationToken cancellationToken)
         {
-            await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
             try
             {
                 if (_isClosed) throw new OperationCanceledException("The stream is closed.");
@@ -144,16 +144,16 @@ internal sealed class GatewayMethods : ServiceBinderBase
             }
             finally
             {
-                _turn.Release();
+                _gate.Release();
             }
         }
 
         /// <summary>Completes when no write is in progress and no further one can start.</summary>
         public async Task CloseAsync()
         {
-            await _turn.WaitAsync().ConfigureAwait(false);
+            await _gate.WaitAsync().ConfigureAwait(false);
             _isClosed = true;
-            _turn.Release();
+            _gate.Release();
         }
     }
 }

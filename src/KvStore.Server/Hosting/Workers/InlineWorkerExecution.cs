@@ -32,11 +32,11 @@ internal static class InlineWorkerExecution
         return true;
     }
 
-    private static void TakeTurn()
+    private static void RunInline()
     {
         var taken = _taken;
         _taken = null;
-        taken?.TakeTurn();
+        taken?.RunInline();
     }
 
     public readonly ref struct Scope(bool outermost)
@@ -44,9 +44,9 @@ internal static class InlineWorkerExecution
         public void Dispose()
         {
             if (!outermost) return;
-            TakeTurn();
+            RunInline();
             _collecting = false;
-            TakeTurn();
+            RunInline();
         }
     }
 }

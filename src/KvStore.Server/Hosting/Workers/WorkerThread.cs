@@ -66,7 +66,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
     /// Runs one iteration on the calling thread, if the worker still reports that it will be short and will not block.
     /// Any further work is left to the dedicated thread.
     /// </summary>
-    public void TakeTurn()
+    public void RunInline()
     {
         if (worker.IsBrief)
         {
@@ -153,7 +153,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         {
             var timer = _stalls is null ? default : _stalls.StartTimer();
             Volatile.Write(ref _due, worker.Run()?.Nanoseconds ?? long.MaxValue);
-            _stalls?.TurnEnded(worker, timer);
+            _stalls?.IterationEnded(worker, timer);
         }
         catch (Exception e)
         {

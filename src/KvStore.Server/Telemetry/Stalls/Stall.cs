@@ -31,7 +31,7 @@ internal sealed class Stall
     /// Attributes a worker's long iteration to its causes. It assumes that a worker spends little time in the kernel
     /// except for page faults and I/O.
     /// </summary>
-    public static Stall OfTurn(IWorker worker, TimeSpan duration, in ThreadUsage usage)
+    public static Stall OfIteration(IWorker worker, TimeSpan duration, in ThreadUsage usage)
     {
         var stall = new Stall(worker.Name, duration, usage);
         var work = worker.Role == WorkerRole.Apply ? StallCause.Apply : StallCause.Cpu;

@@ -33,10 +33,10 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
 
     public StallTimer StartTimer() => new(clock);
 
-    public void TurnEnded(IWorker worker, in StallTimer timer)
+    public void IterationEnded(IWorker worker, in StallTimer timer)
     {
         if (timer.Elapsed is var elapsed && elapsed > Threshold)
-            Report(Stall.OfTurn(worker, elapsed, timer.ReadUsage()));
+            Report(Stall.OfIteration(worker, elapsed, timer.ReadUsage()));
     }
 
     public void SleepEnded(IWorker worker, in StallTimer timer, TimeSpan planned)
@@ -63,7 +63,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
             _lastStall = (now, stall.Duration);
             _counts[(int)parts[0].Cause]++;
             foreach (var (cause, time) in parts) _times[(int)cause] += time;
-            isLogged = TakeLogTurn(stall.Duration, now, out withheld);
+            isLogged = TryReserveLogLine(stall.Duration, now, out withheld);
         }
         var times = parts.Where(part => Milliseconds(part.Time) > 0).Select(
             part => string.Create(CultureInfo.InvariantCulture, $"{NameOf(part.Cause)} {Milliseconds(part.Time)}"));
@@ -83,7 +83,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
             return [.. Causes.Zip(_times, (cause, time) => new Measurement<double>(time.TotalSeconds, LabelOf(cause)))];
     }
 
-    private bool TakeLogTurn(TimeSpan duration, long now, out long withheld)
+    private bool TryReserveLogLine(TimeSpan duration, long now, out long withheld)
     {
         withheld = _withheld;
         if (_lastLogged is { } last && clock.GetElapsedTime(last.Timestamp, now) < LogInterval

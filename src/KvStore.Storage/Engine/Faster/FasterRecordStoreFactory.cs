@@ -60,7 +60,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 
     public RecordCache? Cache => _options.Cache;
 
-    public Action? WhenLogIsQuiet => UseQuiet;
+    public Action? WhenLogIsQuiet => RunIdleWork;
 
     public Action? WhenLogIsWritten => _pages.Pace.LogWritten;
 
@@ -89,7 +89,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     /// Runs deferred work when the WAL is idle. Installing a snapshot ends with a WAL write, so an idle node calls this
     /// method soon afterwards.
     /// </summary>
-    private void UseQuiet()
+    private void RunIdleWork()
     {
         _pages.WriteHeld();
         if (Interlocked.Exchange(ref _isCompactionDue, false) && HasSmallHeap)

@@ -232,7 +232,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         {
             if (shared == _open || shared.Held.Count > 0 || !_leases.Remove(shared)) return;
         }
-        _ = _environment.LetGoAsync(shared.Lease, shared.FirstName);
+        _ = _environment.GiveUpLeaseAsync(shared.Lease, shared.FirstName);
     }
 
     /// <summary>A lease and its locks. The lock of the enclosing class guards the mutable members.</summary>

@@ -8,7 +8,7 @@ namespace KvStore.Collections.Internal;
 /// Writes a record together with its entries in client-side indexes. If a write throws, it leaves the transaction's
 /// records and indexes as they were, because the transaction's body may catch the exception and still commit.
 /// </summary>
-internal sealed class RecordWriter<T>(IKvOperations keys, Schema<T> schema) where T : class
+internal sealed class CollectionWriter<T>(IKvOperations keys, Schema<T> schema) where T : class
 {
     /// <summary>
     /// Runs the writes of one transaction one at a time. Otherwise two concurrent writes of its body could both find a

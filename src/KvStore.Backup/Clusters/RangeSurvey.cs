@@ -6,7 +6,7 @@ namespace KvStore.Backup.Clusters;
 /// <summary>The current revision and size of some ranges of a cluster.</summary>
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="Ranges">The first response to a read of each range, by range id.</param>
-internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong, KvRangePart> Ranges)
+internal sealed record RangeSurvey(string ClusterId, IReadOnlyDictionary<ulong, KvRangePart> Ranges)
 {
     private const int RangesAtOnce = 16;
 
@@ -18,14 +18,14 @@ internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong
     /// Reads the current revision and size of each range, except for the ranges whose groups <paramref name="outages"/>
     /// skips as unavailable.
     /// </summary>
-    public static async Task<ClusterSurvey> TakeAsync(IBackupCluster cluster, string clusterId,
+    public static async Task<RangeSurvey> TakeAsync(IBackupCluster cluster, string clusterId,
         IEnumerable<KvRangePlace> ranges, GroupOutages outages, CancellationToken cancellationToken)
     {
         var parts = new ConcurrentDictionary<ulong, KvRangePart>();
         foreach (var some in ranges.Chunk(RangesAtOnce))
             await Task.WhenAll(some.Select(range => outages.RunAsync(range.Group,
                 async () => parts[range.Id] = await ReadAsync(range).ConfigureAwait(false)))).ConfigureAwait(false);
-        return new ClusterSurvey(clusterId, parts);
+        return new RangeSurvey(clusterId, parts);
 
         // Start the read at the end of the range, so that the node returns no keys. Only the range's revision and size
         // are needed.

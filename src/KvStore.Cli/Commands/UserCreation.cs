@@ -3,7 +3,7 @@ using KvStore.Client;
 namespace KvStore.Cli.Commands;
 
 /// <summary>Creates users idempotently, so that an interrupted `user init` or `user add` can be repeated.</summary>
-internal static class ExistingUsers
+internal static class UserCreation
 {
     /// <summary>Creates the user, or succeeds if one exists with exactly these roles and this password.</summary>
     public static async Task CreateAsync(Func<Task> create, string name, string? password, IEnumerable<string> roles,

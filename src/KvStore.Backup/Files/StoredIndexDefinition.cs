@@ -9,9 +9,9 @@ namespace KvStore.Backup.Files;
 /// <param name="Name">The name of the index.</param>
 /// <param name="Fields">The indexed fields.</param>
 /// <param name="Unique">Whether no two records may have the same values.</param>
-internal sealed record StoredIndex(string Prefix, string Name, List<StoredIndexField> Fields, bool Unique)
+internal sealed record StoredIndexDefinition(string Prefix, string Name, List<StoredIndexField> Fields, bool Unique)
 {
-    public static StoredIndex Of(KvIndexDefinition index) => new(Convert.ToHexStringLower(index.Prefix.Span),
+    public static StoredIndexDefinition Of(KvIndexDefinition index) => new(Convert.ToHexStringLower(index.Prefix.Span),
         index.Name, [.. index.Fields.Select(StoredIndexField.Of)], index.IsUnique);
 
     /// <summary>Returns the definition for records that are restored under the given prefix.</summary>
@@ -19,7 +19,7 @@ internal sealed record StoredIndex(string Prefix, string Name, List<StoredIndexF
         new(prefix, Name, [.. Fields.Select(field => field.ToField())]) { IsUnique = Unique };
 
     /// <summary>Returns a text that is equal for equal definitions.</summary>
-    public string ToJson() => JsonSerializer.Serialize(this, BackupJson.Default.StoredIndex);
+    public string ToJson() => JsonSerializer.Serialize(this, BackupJson.Default.StoredIndexDefinition);
 
     public bool IsWellFormed() => Fields.TrueForAll(field => field is not null && field.IsWellFormed());
 }

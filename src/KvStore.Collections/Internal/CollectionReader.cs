@@ -3,7 +3,7 @@ using KvStore.Client;
 namespace KvStore.Collections.Internal;
 
 /// <summary>Reads pages of records by their primary key or by a client-side index.</summary>
-internal sealed class RecordReader<T>(IKvOperations keys, Schema<T> schema) where T : class
+internal sealed class CollectionReader<T>(IKvOperations keys, Schema<T> schema) where T : class
 {
     private const int SnapshotsMax = 3;
 

@@ -2,7 +2,7 @@ using KvStore.Backup.Clusters;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-public sealed class ClusterSurveyTests
+public sealed class RangeSurveyTests
 {
     [Fact]
     public void A_survey_counts_the_keys_without_reading_them()
@@ -13,7 +13,7 @@ public sealed class ClusterSurveyTests
 
         var map = BackupScene.Done(scene.Cluster.MapAsync(default));
         var survey = BackupScene.Done(
-            ClusterSurvey.TakeAsync(scene.Cluster, "", map.Ranges, new GroupOutages(map, static _ => true), default));
+            RangeSurvey.TakeAsync(scene.Cluster, "", map.Ranges, new GroupOutages(map, static _ => true), default));
 
         Assert.InRange(survey.Ranges.Values.Sum(part => part.RangeKeys), 3, long.MaxValue);
         Assert.Empty(survey.Ranges.Values.SelectMany(part => part.Entries));

@@ -1,0 +1,3 @@
+namespace KvStore.Collections.Internal;
+
+internal sealed record CatalogEntry(bool IsUnique, IndexState State);

@@ -1,3 +1,0 @@
-namespace KvStore.Collections.Internal;
-
-internal sealed record StoredIndex(bool IsUnique, IndexState State);
