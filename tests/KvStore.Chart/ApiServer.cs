@@ -47,7 +47,10 @@ internal sealed class ApiServer : IDisposable
     public static Dictionary<string, string> EntriesOf(JsonNode secret) => secret["data"]!.AsObject().ToDictionary(
         entry => entry.Key, entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
 
-    /// <summary>Passes each object of a collection and each change to the handler, which learns of deletions.</summary>
+    /// <summary>
+    /// Passes each object of a collection, and each later change, to the handler. Its second argument is true for a
+    /// deletion.
+    /// </summary>
     public async Task WatchAsync(string path, Func<JsonNode, bool, Task> handle)
     {
         using var response = await RequestAsync(HttpMethod.Get, $"{path}?watch=true", null);

@@ -21,7 +21,7 @@ internal static class CertManagerScenario
         Check.Equal("zone-2 zone-1 zone-2", string.Join(' ', zones), "the zones of the nodes");
         Check.That(await release.Api.SecretAsync("kvstore-ca") is null, "The chart has created a CA of its own.");
 
-        // Only one certificate has been renewed since the CA was.
+        // Replace the CA, and let cert-manager renew only the certificate of node 2 with it.
         await Shell.RunAsync($"{RotationCheck.CreateAuthority}; kubectl delete secret kvstore-2-tls.issued");
         await RotationCheck.RunAsync(release);
     }
@@ -37,7 +37,7 @@ internal static class CertManagerScenario
         }
     }
 
-    /// <summary>Plays cert-manager with a CA issuer: it signs exactly the names and usages that are asked.</summary>
+    /// <summary>Simulates cert-manager with a CA issuer, which signs exactly the requested names and usages.</summary>
     private static async Task IssueAsync(JsonNode? spec)
     {
         var names = spec.Items("uris").Select(uri => $"URI:{uri}")

@@ -18,7 +18,9 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
         ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
     };
 
-    /// <summary>Runs the words that follow it inside the container's root directory.</summary>
+    /// <summary>
+    /// A command prefix that runs the rest of the command line inside the container's root directory.
+    /// </summary>
     public string Enter
     {
         get

@@ -4,7 +4,7 @@ using KvStore.Client;
 
 namespace KvStore.Chart;
 
-/// <summary>The release of the manual, as its operator and its clients see it.</summary>
+/// <summary>The Helm release that the manual installs, as its operator and its clients see it.</summary>
 internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet)
 {
     public const string Upgrade = "helm upgrade kvstore config/helm/kvstore --reset-then-reuse-values";

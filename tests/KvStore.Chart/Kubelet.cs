@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Chart;
 
-/// <summary>Plays the machines of a Kubernetes cluster: their kubelets, their network and their storage.</summary>
+/// <summary>Simulates the machines of a Kubernetes cluster: their kubelets, their network and their storage.</summary>
 /// <param name="failed">Receives the first failure of a background task.</param>
 internal sealed class Kubelet(ApiServer api, string home, TaskCompletionSource failed) : IDisposable
 {
@@ -35,7 +35,7 @@ internal sealed class Kubelet(ApiServer api, string home, TaskCompletionSource f
         }));
     }
 
-    /// <summary>Returns a directory whose files follow a secret, like the volume of an application.</summary>
+    /// <summary>Returns a directory whose files are kept in sync with a secret, like a volume that mounts it.</summary>
     public Task<string> MountAsync(string secret) => _volumes.MountAsync(secret);
 
     /// <summary>Returns the lowest number of ready nodes since the previous call.</summary>

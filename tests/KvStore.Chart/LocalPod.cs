@@ -42,7 +42,9 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
 
     public void BeginDeletion() => _deleted.TrySetResult();
 
-    /// <summary>Plays a machine that is lost: the process disappears, and no kubelet confirms the deletion.</summary>
+    /// <summary>
+    /// Simulates the loss of the machine: the process disappears, and no kubelet confirms the deletion.
+    /// </summary>
     public void LoseMachine()
     {
         _isLost = true;

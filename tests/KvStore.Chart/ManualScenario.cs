@@ -19,7 +19,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         await app.PutAsync("app/greeting", "hello");
         var load = new CountingLoad(app, "manual", kubelet);
         await TimeAsync("upgrade", UpgradeAsync);
-        // A rotation mostly waits, so it shares its time with the next step.
+        // The CA rotation mostly waits, so it runs concurrently with the next step.
         await Task.WhenAll(TimeAsync("rotation", RotateAsync), TimeAsync("lost volume", LoseVolumeAsync));
         await TimeAsync("scale up", ScaleUpAsync);
         await TimeAsync("scale down", ScaleDownAsync);
@@ -101,7 +101,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     private async Task LoseVolumeAsync()
     {
         var lost = (await ReplicasAsync()).Where(replica => replica.Node == 2).ToList();
-        // The new volume must follow claims that were edited by hand.
+        // The replacement volume must get the size to which the claims were changed by hand.
         foreach (var ordinal in (int[])[1, 2, 3])
             await release.Api.PatchAsync($"{ApiServer.Namespace}/persistentvolumeclaims/data-kvstore-{ordinal}-0",
                 new { spec = new { resources = new { requests = new { storage = "30Gi" } } } });
@@ -116,7 +116,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
 
     private async Task ScaleUpAsync()
     {
-        // One upgrade serves two sections.
+        // One Helm upgrade covers two sections of the manual: "Scale" and "Grow the volumes".
         await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[0]
             + InstalledRelease.CommandsOf("Grow the volumes").Single().Replace(InstalledRelease.Upgrade, ""));
         await release.AwaitNodesAsync(1, 2, 3, 4, 5);

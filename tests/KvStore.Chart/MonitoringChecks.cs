@@ -22,7 +22,10 @@ internal static class MonitoringChecks
         else await CheckMissingBackupAsync(spec.ToJsonString());
     }
 
-    /// <summary>A backup that cannot start, as on the location of another cluster, creates no series.</summary>
+    /// <summary>
+    /// An alert must fire for a backup that reports no metrics because it cannot start, for example when its location
+    /// belongs to another cluster.
+    /// </summary>
     private static Task<string> CheckMissingBackupAsync(string rules) => Shell.RunAsync($$"""
         cd "$(dirname "$KUBECONFIG")"
         echo {{Shell.Quote(rules)}} >rules.yml

@@ -33,14 +33,15 @@ internal static class ValueChecks
     public static async Task RunAsync()
     {
         foreach (var (values, named) in Refused) await Shell.RefusedAsync($"{Template} --set '{values}'", named);
-        // Workloads that violate the level cause a warning. Only their pods would be refused.
+        // A workload that violates the pod security level causes a warning. Enforcing the level would refuse only its
+        // pods.
         await Shell.RunAsync("""
             kubectl create namespace values
             kubectl label namespace values pod-security.kubernetes.io/warn=restricted
             """);
         const string Apply = "kubectl create --namespace values --dry-run=server --warnings-as-errors -f -";
         foreach (var values in Accepted) await Shell.RunAsync($"{Template} --set '{values}' | {Apply}");
-        // A rule with one of these verbs and no names would end with its list of verbs.
+        // RBAC rules for get and delete must name their resources. A rule without names ends with its list of verbs.
         Check.Equal("", await Shell.RunAsync($"{Template} -s templates/hooks.yaml | sed -En '/(get|delete)] }}$/p'"),
             "the permissions of the jobs that reach beyond the release");
         await CheckPodsAsync();

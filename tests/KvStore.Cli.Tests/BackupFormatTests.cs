@@ -47,8 +47,8 @@ public sealed class BackupFormatTests : IDisposable
     }
 
     /// <summary>
-    /// Such a reader first opens the oldest log whose name is a time. It finds segments by their gzip files, and it
-    /// stops at a manifest with a higher format.
+    /// A reader of format 1 first opens the oldest log whose name is a timestamp. It finds segments by their gzip
+    /// files, and it stops at a manifest with a higher format.
     /// </summary>
     private void AssertThatFormat1ReadersStop()
     {

@@ -29,7 +29,7 @@ public sealed class MovingHistoryTests : IAsyncLifetime
         await Client.PutAsync("a1", "");
         Assert.True(await first);
 
-        // Writes to other keys put the watch's last event behind the compaction.
+        // Writes to other keys advance the compaction revision beyond the watch's last event.
         await Client.PutAsync("b", "");
         await CompactedAsync("b");
         await Client.Cluster.SplitRangeAsync("a5");

@@ -103,7 +103,7 @@ internal static class MetamorphicCommand
             var failure = await Comparison.RunAsync(seed, scenario, new Coverage(), trace: null);
             Plants.Set();
             if (failure is null) continue;
-            // A seed that also fails without the bug shows nothing about it.
+            // A seed that also fails without the planted bug does not prove that the bug is detected.
             if ((seed == known && !PlantPins.ConfirmsKnownSeeds)
                 || await Comparison.RunAsync(seed, scenario, new Coverage(), trace: null) is null)
                 return $"found at seed {seed}, {failure}";

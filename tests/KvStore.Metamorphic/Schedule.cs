@@ -1,8 +1,8 @@
 namespace KvStore.Metamorphic;
 
 /// <summary>
-/// Divides a run into rounds that start at the same virtual time in both runs. Disturbances take time and delay
-/// expiry, so the steps run early in a round and every TTL ends in the idle rest of one.
+/// Divides a run into rounds that start at the same virtual time in both runs. Disturbances take time and delay expiry,
+/// so the steps run early in a round, and every TTL expires in the idle time that follows them.
 /// </summary>
 internal static class Schedule
 {

@@ -183,7 +183,8 @@ public sealed class CollectionTests(OneNode node)
         var writer = Collection(node.Cluster.CreateClient().WithPrefix(_client.Prefix), ByCity);
         await writer.PutAsync(new(1, "first"));
         var writes = new Queue<Member>([new(1, "second")]);
-        // A query computes the fields of each record after reading it, so this write comes before a commit would.
+        // A query computes a record's index fields after reading it, so this callback changes the record while the
+        // query is still running.
         var overtaken = new KvIndex<Member>("city", member =>
         {
             if (writes.TryDequeue(out var next)) Task.Run(() => writer.PutAsync(next)).GetAwaiter().GetResult();

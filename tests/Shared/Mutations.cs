@@ -8,7 +8,9 @@ namespace KvStore.Tests;
 /// try that many times more inputs.</remarks>
 internal sealed class Mutations(byte[] valid)
 {
-    /// <summary>Only turns a hang into a failure that names its input. No test comes near it.</summary>
+    /// <summary>
+    /// This limit only turns a hang into a failure that names the input. Passing tests stay far below it.
+    /// </summary>
     private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(2);
 
     private static readonly long[] Extremes =

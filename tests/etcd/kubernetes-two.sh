@@ -16,7 +16,7 @@ chmod +x "$wrapper"
 KVSTORE_SERVER=$wrapper start_cluster --secure
 rm "$wrapper"
 
-# The user blue may access every keyspace, so only the port selects one. The user green is selected by its permission.
+# The user blue may access every keyspace, so the port selects its keyspace. For the user green, the permission does.
 certs=$PWD/.kvstore/certs
 {
   for name in blue green; do "$kvctl" keyspace create $name --etcd; done

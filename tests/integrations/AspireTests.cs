@@ -31,7 +31,7 @@ public sealed class AspireTests : IDisposable
         {
             AspireSnippets.AppHost(builder);
             builder.AddKvStore("kept").WithDataDirectory(_data.FullName);
-            // The project does not exist, so this test acts as it, with the environment that it would receive.
+            // The snippet's project does not exist, so the test takes its place and uses its environment variables.
             var api = builder.Resources.OfType<ProjectResource>().Single();
             builder.Resources.Remove(api);
             await using var app = await builder.BuildAsync(_limit.Token);

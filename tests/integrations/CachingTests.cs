@@ -135,7 +135,8 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
         await using (await FullNode.StartAsync(node.Cluster))
         {
             Assert.Equal([1], cache.Get("full"));
-            // A refresh reports its failure. A very large disk has room for the extension.
+            // Unlike a get, a refresh throws if it cannot extend the TTL. The check is skipped if the disk is so large
+            // that the node has accepted the write.
             if ((await StoredAsync("full")).TimeToLive <= Hour)
                 await Assert.ThrowsAnyAsync<KvException>(() => cache.RefreshAsync("full"));
             Assert.True(cache.TryGet("full", new ArrayBufferWriter<byte>()));

@@ -193,7 +193,7 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
         }
     }
 
-    /// <summary>While it races, a whole timeout passes between any two readings.</summary>
+    /// <summary>A clock that advances by a whole timeout on each reading while <see cref="IsRacing"/> is set.</summary>
     private sealed class RacingClock : TimeProvider
     {
         private long _ahead;

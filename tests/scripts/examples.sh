@@ -92,7 +92,7 @@ while read -r example; do
     "kvctl keyspace place "*)
       run "kvctl local down --wipe && kvctl local up --regions eu,us,ap && kvctl keyspace create orders"
       run "$example" ;;
-    # The example of a split has made these two ranges on a new cluster.
+    # The earlier example of `kvctl range split` has created the ranges 7 and 8.
     "kvctl range merge "*) run "kvctl range move 7 1 && kvctl range move 8 1"; run "$example" ;;
     "kvctl local "*) run "kvctl local up"; run "$example"; [ "$example" != "kvctl local pause 1" ] || run "kvctl local resume 1" ;;
     *) run "$example" ;;

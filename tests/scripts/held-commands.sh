@@ -70,7 +70,7 @@ for signal in KILL SEGV; do
   (
     ulimit -c 0
     start "SIG$signal" lock "crash-$signal" --ttl 60s
-    # The runtime can survive the first SIGSEGV that no fault caused.
+    # The signal is repeated, because the .NET runtime can survive the first SIGSEGV that another process sends.
     while kill -$signal $pid; do sleep 0.1; done
   ) 2>/dev/null
   while read -r process; do

@@ -84,7 +84,7 @@ run_released_binaries() {
   cp -r "$folder/moving" "$work"
   quietly dotnet build "$work/moving" -c $configuration -v q -nologo -p:RunAnalyzers=false -p:KvRelease="$release_root" \
     -p:NuGetAudit=false -p:TreatWarningsAsErrors=false
-  # The program chooses every hand-off.
+  # Balancing is off, so that only the test program splits, moves and merges ranges.
   KVSTORE_BalanceNewCluster=false start_new_cluster
   run "SDK and kvctl under hand-offs" env -C "$work" dotnet "moving/bin/$configuration/net10.0/moving.dll"
   stop

@@ -9,7 +9,7 @@ internal sealed class SdkTransactions(KvClient client, int hotRanges)
 {
     private static readonly KvRunOptions Shared = new() { ShareCommit = true };
 
-    /// <summary>No other load writes values to these keys that are not numbers.</summary>
+    /// <summary>The two hot keys. They always hold numbers, because no load writes other values to them.</summary>
     private readonly KvBytes _hotSource = hotRanges == 1 ? "b-hot/1" : "b-hot",
         _hotTarget = hotRanges == 1 ? "b-hot/2" : "j-hot";
 

@@ -53,7 +53,8 @@ public sealed class DebugBundleTests : IAsyncLifetime
         Assert.Equal([.. parts.Select(part => $"node-1/{part}"), .. parts.Select(part => $"node-2/{part}")],
             complete.Files.Keys.Where(name => name.Contains('/')));
 
-        // The restarted node cannot confirm its list of users, and knows its past only from its disk.
+        // Without a quorum, the restarted node cannot confirm its list of users, and can report only what is on its
+        // disk.
         foreach (var node in _nodes) await node.CrashAsync();
         await using var survivor = new KvStoreServer(_nodes[0].Options, _log);
         await survivor.StartAsync(CancellationToken.None);

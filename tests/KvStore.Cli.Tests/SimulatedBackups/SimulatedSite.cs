@@ -50,7 +50,9 @@ internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IFen
             return true;
         });
 
-    /// <summary>Each key is written by a call of its own, so that a fault can tear a second.</summary>
+    /// <summary>
+    /// Writes each key in a separate call, so that a fault can leave one second's writes partly applied.
+    /// </summary>
     public async Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<KvEntry> entries,
         CancellationToken cancellationToken)
     {

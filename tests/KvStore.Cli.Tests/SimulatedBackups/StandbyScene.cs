@@ -34,7 +34,7 @@ internal sealed class StandbyScene : IDisposable
 
     public BackupScene Source { get; }
 
-    /// <summary>The life of the follower and the other standby commands. The backup has its own.</summary>
+    /// <summary>Injects failures into the follower and the other standby commands, but not into the backup.</summary>
     public KvctlLife Life { get; } = new();
 
     public VirtualCluster World { get; }

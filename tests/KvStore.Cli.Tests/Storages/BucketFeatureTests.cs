@@ -89,7 +89,7 @@ public sealed class BucketFeatureTests : IAsyncLifetime
         using var storage = _bucket.Open(_time);
         var taking = storage.LockAsync("log", default);
         await Task.WhenAny(taking, _time.UntilTimerIsSetAsync(2 * S3Lock.RenewalInterval));
-        // The write of another process, of any release, that has also seen no lock.
+        // Simulate another kvctl process, of any release, that has also found the lock free and now takes it.
         using var other = _bucket.Open(_time);
         await other.ReplaceAsync("log/lock", "other 1\n"u8.ToArray(), default);
         _time.AdvanceTo(2 * S3Lock.RenewalInterval);

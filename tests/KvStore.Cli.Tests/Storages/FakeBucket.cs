@@ -168,7 +168,8 @@ internal sealed class FakeBucket : IAsyncDisposable
             return (200, []);
         }
         if (ProtectsVersions) return Error(403, "AccessDenied");
-        // A real store would lose the current content, or bring a deleted one back.
+        // Refuse to delete the newest version. In a real store, that would lose the object's content or undo its
+        // deletion.
         if (_versions[key] is [.., var newest] all && id == newest && (all.Count > 1 || _objects.ContainsKey(key)))
             return Error(400, "TheCurrentVersionWouldChange");
         _versions[key].Remove(id);

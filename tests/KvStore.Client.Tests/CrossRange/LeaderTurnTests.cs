@@ -85,7 +85,10 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal([0UL, 0UL], calls.Of<V1.TransactionRequest>().Select(call => call.Request.Turn));
     }
 
-    /// <summary>Queues many turns, and stores 7 in the first ones, until gets report the key as contended.</summary>
+    /// <summary>
+    /// Queues many requests for a turn on the key "a". Each granted turn writes 7, until gets report the key as
+    /// contended.
+    /// </summary>
     private static async Task ContendAsync(V1.Kv.KvClient kv, CancellationToken leave)
     {
         var waiting = Enumerable.Range(0, 30).Select(async _ =>
@@ -108,7 +111,10 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
         Assert.Fail("No get has reported the key as contended.");
     }
 
-    /// <summary>Leaves 11 in the key. The second attempt asks for a turn.</summary>
+    /// <summary>
+    /// Runs an increment of "a" whose first attempt conflicts, so that the second one requests a turn. The key ends up
+    /// with the value 11.
+    /// </summary>
     private Task LoseConflictAsync(KvClient client) => client.RunAsync(async tx =>
     {
         await tx.IncrementAsync("a");

@@ -9,7 +9,10 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Which jobs run uncounted when the first attempt to record their start is refused for space.</summary>
+/// <summary>
+/// Tests whether a job runs without its attempt being counted when the write that records its start is refused for lack
+/// of space.
+/// </summary>
 public sealed class RefusedStartTests(SingleNode node) : CrossRangeTest(node)
 {
     private static readonly KvLockOptions Long = new() { TimeToLive = Hour };

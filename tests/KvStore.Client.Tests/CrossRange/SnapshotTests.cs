@@ -61,7 +61,7 @@ public sealed class SnapshotTests(SingleNode node) : CrossRangeTest(node)
             var snapshot = await client.SnapshotAsync();
             var attempts = await client.RunAsync(async tx =>
             {
-                // A key that was read stays valid through a compaction, and so does a range that was never written.
+                // A compaction must not cause a conflict on a key that was read, or on a range that was never written.
                 await tx.IncrementAsync("a");
                 await tx.CountAsync("u");
                 await Patiently.UntilAsync(async () =>

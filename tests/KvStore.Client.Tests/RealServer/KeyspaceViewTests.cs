@@ -38,7 +38,7 @@ public sealed class KeyspaceViewTests(SingleNode node) : SharedNode(node)
         Assert.Equal(areSeparate, await other.Elections.LeaderAsync("singleton") is null);
         Assert.Equal(areSeparate ? $"{Prefix}singleton@etcd" : null,
             (await other.Locks.TryAcquireAsync("singleton", Long))?.Fence.Lock);
-        // The keyspace "default" has the same names in either scope.
+        // Locks of the keyspace "default" have the same names with either lock scope.
         Assert.Null(await other.WithKeyspace("default").Locks.TryAcquireAsync("singleton", Long));
         Assert.Equal(warnings, log.Lines.Count(line => line.Contains("LockScope", StringComparison.Ordinal)));
     }

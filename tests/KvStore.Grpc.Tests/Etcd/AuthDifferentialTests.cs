@@ -63,7 +63,7 @@ public sealed class AuthDifferentialTests(ITestOutputHelper output)
             }
             var (expected, actual) = (await theirs.SendAsync(request), await ours.SendAsync(request));
             findings.Compare(request, expected, actual);
-            // After different changes, all later answers would differ.
+            // Once the two servers have applied different changes, all later responses would differ too.
             if (expected.Response is null != actual.Response is null) findings.AssertNone();
         }
 

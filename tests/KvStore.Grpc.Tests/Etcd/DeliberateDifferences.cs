@@ -22,7 +22,8 @@ internal static class DeliberateDifferences
                 range.SortOrder = SortOrder.Ascend;
             // In a transaction, etcd takes a negative revision for a compacted one. For KvStore it is the newest.
             if (request is TxnRequest && part is RangeRequest { Revision: < 0 } newest) newest.Revision = 0;
-            // Not a difference: later requests must not race with etcd's compaction in the background.
+            // This is not a difference from etcd. It keeps later requests from racing with etcd's background
+            // compaction.
             if (part is CompactionRequest compaction) compaction.Physical = true;
         }
         return copy;
@@ -30,11 +31,13 @@ internal static class DeliberateDifferences
 
     /// <summary>Whether KvStore must refuse a request as an invalid argument that etcd 3.4 would accept.</summary>
     public static bool IsRefusedOnlyByKvStore(IMessage request) =>
-        // As etcd 3.6. An unknown sort target can crash etcd 3.4.
+        // KvStore behaves like etcd 3.6 here. An unknown sort target can crash etcd 3.4.
         PartsOf(request).Any(part => part is RangeRequest range
             && !(Enum.IsDefined(range.SortOrder) && Enum.IsDefined(range.SortTarget)));
 
-    /// <summary>Whether etcd refuses a request that KvStore executes, or cannot execute it. Neither gets it.</summary>
+    /// <summary>
+    /// Whether the request is sent to neither server, because etcd would refuse it or crash while KvStore executes it.
+    /// </summary>
     public static bool IsLeftOut(IMessage request, StoreFacts facts) =>
         // Before the first compaction, etcd accepts revision 0 only once, and KvStore any number of times.
         (request is CompactionRequest { Revision: 0 } && facts.Compacted == 0)
@@ -45,11 +48,13 @@ internal static class DeliberateDifferences
         || PartsOf(request).OfType<PutRequest>().Any(put => (put.IgnoreValue || put.IgnoreLease)
             && PartsOf(request).OfType<DeleteRangeRequest>().Any(delete => Deletes(delete, put)));
 
-    /// <summary>KvStore orders a key's negative lease id above all positive ones. Equality is the same.</summary>
+    /// <summary>
+    /// KvStore orders a key's negative lease id above all positive ones. Comparisons for equality match etcd's.
+    /// </summary>
     public static bool IsComparable(Compare compare, List<long> leases) => !leases.Exists(lease => lease < 0)
         || compare is not { Target: CompareTarget.Lease, Result: CompareResult.Greater or CompareResult.Less };
 
-    /// <summary>As etcd 3.6, a watch from a negative revision is refused. etcd 3.4 creates it.</summary>
+    /// <summary>Like etcd 3.6, KvStore refuses a watch from a negative revision. etcd 3.4 creates it.</summary>
     public static WatchResponse? RefusalOf(WatchCreateRequest watch, long revision) => watch.StartRevision >= 0 ? null
         : new WatchResponse
         {
@@ -58,8 +63,8 @@ internal static class DeliberateDifferences
         };
 
     /// <summary>
-    /// As etcd 3.6, a watch from the compaction revision gets all events of that revision. etcd 3.4 omits deletions, so
-    /// the expected events come from an earlier watch.
+    /// Like etcd 3.6, KvStore gives a watch from the compaction revision all events of that revision. etcd 3.4 omits
+    /// deletions, so the expected events come from an earlier watch.
     /// </summary>
     public static bool IsAtCompaction(Event change, long compacted) => change.Kv.ModRevision == compacted;
 

@@ -80,7 +80,8 @@ public sealed class DifferentialTests(ITestOutputHelper output)
             var actual = await sent;
             findings.Compare(request, expected, actual);
             facts.Learn(request, expected);
-            // After different writes, all later answers would differ, and a watch could wait forever.
+            // Once the two servers have applied different writes, all later responses would differ too, and a watch
+            // could wait forever.
             if (request is not RangeRequest && expected != actual) findings.AssertNone();
         }
     }

@@ -81,8 +81,8 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
     }
 
     /// <summary>
-    /// Makes a compaction safe. It would race with events on their way, and with a watch that is still searching the
-    /// history. Only an event shows that the search is over.
+    /// Receives all pending events and cancels the watches that may still be reading history, because a compaction
+    /// would race with both. Only a delivered event proves that a watch has finished reading history.
     /// </summary>
     public async Task PrepareCompactionAsync()
     {

@@ -46,7 +46,7 @@ internal sealed class PeerProcess : IAsyncDisposable
             start.Environment[name] = value;
         foreach (var proxy in start.Environment.Keys.Where(
             name => name.EndsWith("_proxy", StringComparison.OrdinalIgnoreCase)).ToList())
-            start.Environment.Remove(proxy); // the C core sends even loopback calls through one
+            start.Environment.Remove(proxy); // gRPC's C core would use the proxy even for loopback calls.
         _process.StartInfo = start;
         _process.EnableRaisingEvents = true;
         _process.OutputDataReceived += (_, line) => Add(line.Data);

@@ -5,7 +5,9 @@ namespace KvStore.Jepsen.Tests.Processes;
 
 public sealed class ProcessGuardTests
 {
-    /// <summary>A server can have any name, and while it starts it has none.</summary>
+    /// <summary>
+    /// The guard must not rely on process names, because a server can have any name, or none while it starts.
+    /// </summary>
     [Theory]
     [InlineData(false, 128 + 9)]
     [InlineData(true, 0)]

@@ -1,6 +1,8 @@
 namespace KvStore.Metamorphic.Clients;
 
-/// <summary>The keyspaces and keys that the steps use. Ranges are cut only between units.</summary>
+/// <summary>
+/// The keyspaces and keys that the steps use. A unit is a key prefix whose keys always share a range.
+/// </summary>
 internal static class Keys
 {
     public const string Default = "default", Etcd = "etcd", Anywhere = "anywhere", ByPrefix = "prefix", Never = "never";

@@ -19,7 +19,10 @@ internal sealed class Labels
 
     public string? Find(string scope, ulong number) => _labels.GetValueOrDefault((scope, number));
 
-    /// <summary>A restore renumbers everything. The numbers must still grow, so the highest ones stay.</summary>
+    /// <summary>
+    /// Discards the labels, because a restore assigns new numbers. The highest numbers are kept, so that the new ones
+    /// can be required to exceed them.
+    /// </summary>
     public void Forget() => _labels.Clear();
 
     public void RequireGrowth(string scope, ulong number)

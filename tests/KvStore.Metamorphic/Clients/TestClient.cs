@@ -48,7 +48,10 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
     public bool MayHaveDropped(Mark mark, string unit) =>
         mark.Step < _historyDroppedAt.GetValueOrDefault((mark.Keyspace, unit));
 
-    /// <summary>The undisturbed run's counterpart of a restore: it gives up what a backup does not contain.</summary>
+    /// <summary>
+    /// Replaces the restore in the undisturbed run. It releases the locks, leaderships, retention holds and alarms,
+    /// which a backup does not contain.
+    /// </summary>
     public async Task ChangeOverInPlaceAsync()
     {
         foreach (var held in Locks) await held.ReleaseAsync();

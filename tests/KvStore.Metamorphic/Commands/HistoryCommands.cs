@@ -10,7 +10,7 @@ internal static class HistoryCommands
     public static async Task<string> MarkAsync(Step step)
     {
         var keyspace = step.Keyspace();
-        // Two writes per unit keep the revision after one mark below that of the next mark, for any layout of ranges.
+        // Writing each unit twice keeps consecutive marks at least two revisions apart, for any layout of ranges.
         foreach (var key in Keys.Units.Concat(Keys.Units).Select(unit => unit + "mark"))
             step.Seen.Written(keyspace.Name, key, (await keyspace.PutAsync(key, (KvBytes)step.Value)).Revision);
         var snapshot = await keyspace.SnapshotAsync();
@@ -29,7 +29,10 @@ internal static class HistoryCommands
         return $"{step.Seen.Past(mark.Keyspace, entry)} {step.Seen.Past(mark.Keyspace, all.Entries)}";
     }
 
-    /// <summary>The state before a mark depends on the ranges, but whether it can be read does not.</summary>
+    /// <summary>
+    /// Reports only whether the revision before a mark is readable, because its content depends on the layout of
+    /// ranges.
+    /// </summary>
     public static async Task<string> ReadBeforeMarkAsync(Step step)
     {
         if (step.Mark() is not { } mark || mark == FirstMarkOf(step, mark.Keyspace)) return Step.Skipped;

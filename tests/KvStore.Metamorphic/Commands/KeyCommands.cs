@@ -11,7 +11,9 @@ internal static class KeyCommands
         return step.Seen.Written(keyspace.Name, key, put.Revision);
     }
 
-    /// <summary>The keys have one unit, because a quota could stop the loads of two ranges at different keys.</summary>
+    /// <summary>
+    /// Loads keys of a single unit. Across ranges, a quota could stop the load at different keys in the two runs.
+    /// </summary>
     public static async Task<string> LoadAsync(Step step)
     {
         var (keyspace, unit) = (step.Keyspace(), step.Unit());

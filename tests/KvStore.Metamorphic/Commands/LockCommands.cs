@@ -20,7 +20,7 @@ internal static class LockCommands
     {
         if (step.Recent(step.Client.Locks) is not { } index) return Step.Skipped;
         await step.Client.Locks[index].ReleaseAsync();
-        // Only the next acquisition waits until all groups refuse the token.
+        // A release returns before all groups refuse the fencing token, so wait until they do.
         await step.Client.Time.SettleAsync();
         return "released";
     }

@@ -19,7 +19,7 @@ internal static class TransactionCommands
         var transaction = keyspace.Transaction().When(KvCompare.Version(read).LessThan(2))
             .Then(KvOperation.Get(KvRange.Prefix(unit ?? step.Unit())), put, nested)
             .Else(KvOperation.Get(read), KvOperation.Delete(KvRange.Prefix(unit ?? step.Unit()), KvPrevious.Returned));
-        // A transaction that also writes a key twice has two faults, and either may be reported.
+        // A transaction that also writes a key twice is invalid for two reasons, and either may be reported.
         if (step.OneOf(true, true, true, false) || first == second) transaction = transaction.AcrossRanges();
         var result = await transaction.CommitAsync(new KvWriteOptions { Fence = options.Fence });
         return $"{result.Succeeded} {Describe(step, keyspace.Name, result.Results)}";

@@ -62,7 +62,8 @@ internal sealed class Disturber
     public async Task RestoreAsync()
     {
         await FinishHandOffAsync();
-        // A promotion restarts the TTLs of leases, which leaves them in the same round only during the first one.
+        // A promotion restarts the TTLs of leases. After the first round, that would move their expiry into a later
+        // round than in the undisturbed run.
         var usesStandby = _logStart is not null && _changeover < Schedule.StepsPerRound
             && _client.Cluster.OldVersion is null;
         var source = await _backup.RestoreIntoNewClusterAsync(usesStandby ? DisturbStandbyAsync : null);

@@ -46,7 +46,7 @@ public sealed class PlannerTests
         var weights = GroupSizeTargets.WeightsOf(groups);
 
         var held = Enumerable.Range(1, 5).Select(node => weights.Where((_, i) => placement[i].Contains(node)).Sum());
-        // Equal groups would give 4 / 3.6.
+        // With groups of equal size, the fullest node would hold 4 groups against an average of 3.6, a ratio of 1.11.
         Assert.InRange(held.Max() / held.Average(), 1, 1.05);
     }
 

@@ -54,7 +54,7 @@ public sealed class RangeDistributionEstimatorTests
 
         Assert.Equal(expected, profile.Hotspot?.Kind);
         Assert.All(profile.Cuts, cut => Assert.True(rule.AllowsCutAt(cut.Key.Span)));
-        // A cut inside a stream divides only past requests.
+        // A split inside a stream of sequential keys would divide only the past requests, and not the future load.
         if (pattern == "two streams")
             Assert.DoesNotContain(profile.Cuts,
                 cut => cut.IsLoadSteady && Math.Abs(cut.LoadBelow - Math.Round(cut.LoadBelow * 2) / 2) > 0.08);

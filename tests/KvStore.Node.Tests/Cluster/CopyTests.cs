@@ -12,7 +12,9 @@ public sealed class CopyTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    /// <summary>The simulated network has no handshake with evidence, like a leader of an earlier release.</summary>
+    /// <summary>
+    /// The simulated handshake does not reveal a rollback, just as with a leader of an earlier release.
+    /// </summary>
     [Fact]
     public void A_heartbeat_alone_reveals_a_rollback_and_the_node_is_rebuilt()
     {

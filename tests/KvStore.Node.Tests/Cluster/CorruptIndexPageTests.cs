@@ -74,7 +74,10 @@ public sealed class CorruptIndexPageTests : IDisposable
         }
     }
 
-    /// <summary>The summaries stay intact, because their bounds end before the suffixes.</summary>
+    /// <summary>
+    /// Corrupts the word "suffix" in the keys of the index pages. The page summaries stay intact, because their key
+    /// bounds end before that word.
+    /// </summary>
     private void CorruptPages(GroupId group)
     {
         var path = $"/data/{Machine.Id}/groups/{group}/store-1/pages.0";

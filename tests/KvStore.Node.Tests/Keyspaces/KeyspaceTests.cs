@@ -52,11 +52,11 @@ public sealed class KeyspaceTests
             cluster.Keyspaces.DropAsync(new() { KeyspaceId = cluster.Id.Value }, world.SoonEnough, world.SoonEnough)));
         cluster.Restart();
 
-        // A leader with the old map proposes this.
+        // Simulate a leader with a stale map, which proposes a range of the dropped keyspace.
         Assert.Equal(CommandStatus.InvalidArgument,
             cluster.Call(old.Group, KeyspaceProposals.CreateRange(map, old with { Id = new(99) })).Status);
         Assert.NotEqual(old.Keyspace, cluster.Create().Id);
-        // The session is known only in its own group.
+        // Recreate the keyspace until it is placed in the old group, because no other group knows the session.
         while (cluster.RangeOf("n").Group != old.Group)
         {
             cluster.BeginDrop();

@@ -64,7 +64,8 @@ public sealed class CatchUpMemoryTests
         var range = world.RangeOf("a");
         var (follower, group) = Leave(world, () =>
         {
-            // Only the length of the keys makes the index too large, and the state does not reveal that length.
+            // The index is too large only because the keys are long, which the follower cannot tell from the snapshot's
+            // state.
             foreach (var puts in Enumerable.Range(0, 1000).Select(ExpiringPut).Chunk(100))
                 world.Run(world.Propose(world.WaitForLeaderOf(range.Group), range, puts));
         });

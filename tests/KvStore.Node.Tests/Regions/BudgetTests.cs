@@ -89,7 +89,7 @@ public sealed class BudgetTests : IDisposable
             _overruns.Add($"{name}: {median.TotalMilliseconds} ms, with a budget of {budget.TotalMilliseconds} ms");
     }
 
-    /// <summary>An open loop of puts to both groups, and of reads that need a round.</summary>
+    /// <summary>Runs an open loop of puts to both groups, and of follower reads and quorum reads.</summary>
     private async Task LoadAsync(TimeSpan interval)
     {
         while (true)

@@ -28,7 +28,8 @@ public sealed class PolicyLayoutTests
         Assert.Equal(expected, cluster.LayoutOf(KeyspaceId.Default));
         Assert.Null(cluster.Violation);
         Assert.Equal(system, cluster.LayoutOf(KeyspaceId.System));
-        // The last voters of the meta group can be in any region that keeps the goal.
+        // Only the voter counts are compared, because the meta group's last voters may be in any region that meets the
+        // survival goal.
         Assert.Equal(Shape(meta), Shape(cluster.LayoutOf(GroupId.Meta)));
 
         Assert.Null(cluster.Place(PlacementPolicy.None));

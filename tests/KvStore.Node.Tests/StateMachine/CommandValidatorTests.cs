@@ -126,9 +126,9 @@ public sealed class CommandValidatorTests
     [InlineData("operations[0].compare_and_swap.route must not be set on an operation in a batch",
         "2A072A0512016B2A00")]
     [InlineData("operations[0].fence.lock is not UTF-8", "2A0C1A0312016B5A050A01FF1001")]
-    // though another name follows
+    // The invalid lock name is followed by a valid one.
     [InlineData("operations[0].fence.lock is not UTF-8", "2A0F1A0312016B5A080A01FF0A01611001")]
-    // in a second fence
+    // The invalid lock name is followed by a second fence with a valid name.
     [InlineData("operations[0].fence.lock is not UTF-8", "2A111A0312016B5A030A01FF5A050A01611001")]
     [InlineData("the batch: field 15 is not known to this node (the caller may be newer)", "7801")]
     [InlineData("operations[0] is not well-formed protobuf", "2A021AFF")]

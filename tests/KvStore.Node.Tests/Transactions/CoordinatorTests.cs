@@ -84,8 +84,8 @@ public class CoordinatorTests
     {
         using var cluster = new TransactionCluster(6);
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
-        // The older attempt waits in group C. A later attempt leaves a part in group B, whose query for the outcome
-        // raises the floor.
+        // The older attempt waits in group C. A later attempt leaves a prepared part in group B. That group then
+        // queries the outcome, which raises the coordinator's abort floor.
         cluster.World.Run(cluster.Reserve(c));
         var older = cluster.PutAll("older", a, c);
         cluster.Drop(command => command.FinishPart is not null);

@@ -10,8 +10,8 @@ public class TransactionFailureTests
     private static readonly TimeSpan LocksFreeWithin = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The second group coordinates, so the victim is the leader of the first participant, of the coordinator, or of
-    /// the last participant. It dies a few worker turns later in each round, until a transaction has ended without it.
+    /// The second group coordinates, so the victim leads the first participant, the coordinator or the last
+    /// participant. Each round kills the victim a few worker iterations later, until the transaction finishes first.
     /// </summary>
     [Theory]
     [InlineData(0)]
@@ -131,7 +131,9 @@ public class TransactionFailureTests
         cluster.World.RunFor(TimeSpan.FromMilliseconds(150));
     }
 
-    /// <summary>Continues with the last node alone, and returns the transactions that it names.</summary>
+    /// <summary>
+    /// Recovers the cluster from the last node alone, and returns the transactions that the recovery reports.
+    /// </summary>
     private static List<string> Recover(TransactionCluster cluster)
     {
         var (world, survivor) = (cluster.World, cluster.World.Nodes[2].Node);

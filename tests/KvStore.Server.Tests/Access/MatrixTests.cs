@@ -35,7 +35,9 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     private IEnumerable<IMethod> AllMethods =>
         Endpoints.Select(each => each.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method).OfType<IMethod>();
 
-    /// <summary>Most etcd methods have no rule of their own, because they call these.</summary>
+    /// <summary>
+    /// The methods of the native API. Most etcd methods call these, and so need no access rule of their own.
+    /// </summary>
     private List<IMethod> Methods => [.. AllMethods.Where(method => method.ServiceName != Health && !IsEtcd(method))];
 
     private static bool IsEtcd(IMethod method) =>

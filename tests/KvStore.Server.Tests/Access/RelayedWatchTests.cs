@@ -23,7 +23,7 @@ public sealed class RelayedWatchTests(UserCluster cluster) : IClassFixture<UserC
         var audited = File.ReadLines(Path.Combine(options.DataDirectory, "audit", "data.jsonl"));
         Assert.Contains("Watch/Watch", Assert.Single(audited), StringComparison.Ordinal);
 
-        // One large value exceeds the quota for longer than the test runs.
+        // After one large value, the user stays throttled for longer than the test runs.
         await new Kv.KvClient(cluster.Dial(certificate, replica))
             .PutAsync(new PutRequest { Key = key, Value = ByteString.CopyFrom(new byte[1_000_000]) });
         Assert.Equal(ErrorCode.ResourceExhausted, await WatchAsync());

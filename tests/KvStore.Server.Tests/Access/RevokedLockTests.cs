@@ -122,7 +122,8 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
     {
         var (lease, locks) = (await GrantAsync(node, name), new Lock.LockClient(node));
         await locks.AcquireAsync(new() { Name = name, Lease = lease, WaitMs = 1, WaitEnd = WaitEnd.KeepPlace });
-        // A claim without a wait is answered only when it has been applied, and therefore after the first one.
+        // A request without a wait returns only after it has been applied, which proves that the first request has been
+        // applied too.
         await locks.AcquireAsync(new() { Name = name, Lease = lease, WaitEnd = WaitEnd.KeepPlace });
         return lease;
     }

@@ -26,7 +26,10 @@ public sealed partial class MarkerTests : IDisposable
 
     private static readonly string[] Apis = ["session", "unary", "load", "http", "etcd", "gateway"];
 
-    /// <summary>The last three begin a password hash, a line of the journal and a compressed log file.</summary>
+    /// <summary>
+    /// The texts to search for on disk. The last three are the beginnings of a password hash, a journal line and a
+    /// compressed log file.
+    /// </summary>
     private static readonly string[] Markers =
     [
         .. Apis.SelectMany(api => (string[])[KeyOf(api), ValueOf(api)]), IndexEntry,
@@ -135,7 +138,7 @@ public sealed partial class MarkerTests : IDisposable
             is { Wanted.Count: 0 } found && found.Replicas.Any(replica => replica.Id == copy), "the copy votes");
     }
 
-    /// <summary>Returns each marker with the kind of file that contains it: the letters of the name.</summary>
+    /// <summary>Returns each marker that was found, with the name of its file without the numbering.</summary>
     private static List<(string Kind, string Marker)> FindMarkers(string directory) =>
     [
         .. from path in Directory.GetFiles(directory, "*", SearchOption.AllDirectories)

@@ -45,7 +45,8 @@ public sealed class BulkLoadTests : IAsyncLifetime
         Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeAsync(range).CountAsync().AsTask()));
         Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeUnorderedAsync(range).CountAsync().AsTask()));
 
-        // The limit is so low that the debt remains until the limit is lifted.
+        // Returns whether a transfer counts against the rate limit. The limit is so low that the charged bytes remain
+        // visible as debt until it is lifted.
         async Task<bool> IsChargedAsync(Func<Task> start)
         {
             Assert.Equal(0, limit.Debt);
@@ -55,7 +56,7 @@ public sealed class BulkLoadTests : IAsyncLifetime
             var isCharged = limit.Debt > ValueBytes / 2;
             limit.BytesPerSecond = 0;
             await transfer;
-            // Without a limit, any charge clears all debts.
+            // Reset the debt for the next transfer. Any charge does that while no limit is set.
             limit.Charge(this, 0, default);
             return isCharged;
         }

@@ -130,7 +130,7 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
     public async Task Probes_answer_as_etcd_does(string path, string expected) =>
         Assert.Equal(expected, await _http.GetStringAsync(new Uri(path, UriKind.Relative)));
 
-    /// <summary>The headers are those of a script or a form on another site, or of a rebound page.</summary>
+    /// <summary>A browser sends these headers for a script or a form on another site, or after DNS rebinding.</summary>
     [Theory]
     [InlineData("127.0.0.1", "Origin", "http://other.example")]
     [InlineData("127.0.0.1", "Origin", "null")]
@@ -163,7 +163,9 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
         Assert.False(response.Headers.Contains("Access-Control-Allow-Origin"));
     }
 
-    /// <summary>Without TLS, browsers use only HTTP/1.1, so a rebound page cannot use gRPC either.</summary>
+    /// <summary>
+    /// Without TLS, browsers use only HTTP/1.1, so a page cannot reach gRPC through DNS rebinding either.
+    /// </summary>
     [Theory]
     [InlineData("/kvstore.v1.Cluster/GetMap")]
     [InlineData("/etcdserverpb.Cluster/MemberList")]

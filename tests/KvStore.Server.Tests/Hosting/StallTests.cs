@@ -100,7 +100,8 @@ public sealed class StallTests
         {
             Turn = () =>
             {
-                // The first reading ends this turn, and the second one starts the timer of the sleep.
+                // The clock jumps during the worker's sleep. Its first reading ends this iteration, and its second
+                // reading marks the start of the sleep.
                 _clock.JumpAfterReadings(2, TimeSpan.FromHours(1));
                 return new MonotonicTime(0) + Ms(20);
             },
@@ -146,7 +147,7 @@ public sealed class StallTests
         public MonotonicTime Now => new(0);
     }
 
-    /// <summary>One thread at a time uses it.</summary>
+    /// <summary>A clock that the test advances. It is not thread-safe.</summary>
     private sealed class SteppedClock : TimeProvider
     {
         private TimeSpan _now;

@@ -50,7 +50,7 @@ public sealed class HttpAccessTests : IAsyncLifetime
         Assert.Contains("""kvstore_operation_errors_total{operation="get",code="PERMISSION_DENIED"} 1""", metrics,
             StringComparison.Ordinal);
 
-        // One large value exceeds the rate limit for longer than the test runs.
+        // After one large value, the user stays throttled for longer than the test runs.
         _cluster.Servers[0].Change(options with { SharesOfUsers = "app=0/500" });
         await app.PutAsync("app/a", new string('x', 1_000_000));
         foreach (var path in (string[])["keys/app/a", "keys?prefix=app/", "watch?prefix=app/"])

@@ -206,7 +206,8 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
         Assert.All(attempts.Append(await AddAsync(two, "z")), attempt => Assert.Equal("1", attempt["value"]));
         Assert.Equal("1", (await one.GetAsync("keys/z")).Text);
 
-        // A reuse is found across ranges, whether the key was first used before the split or after it.
+        // The reuse of an idempotency key is detected across ranges, whether its first use was before or after the
+        // split.
         foreach (var key in (string[])["Idempotency-Key: k", "Idempotency-Key: later"])
         {
             (await AddAsync(one, "z", key)).Expect(200);

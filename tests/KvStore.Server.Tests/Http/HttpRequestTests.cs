@@ -107,7 +107,7 @@ public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode
         await using var nodes = await SomeNodes.StartAsync(1, 1, options => options with { SessionMebibytesMax = 1 });
         await using (var sdk = await SingleNode.ConnectAsync(nodes.Endpoints)) await sdk.Cluster.UpgradeAsync();
         var api = new ApiClient(Plain, nodes.Endpoints[0]);
-        // Results of this size are too small to be reduced to digests, and 512 of them exceed half of the setting.
+        // These results are too small to be replaced with digests, and 512 of them exceed half of SessionMebibytesMax.
         await api.PutAsync("a/value", new string('x', 800), "Idempotency-Key: 0", "Idempotency-Sequence: 1");
         const string body = """{"then":[{"get":{"key":"a/value"}},{"delete":{"key":"a/none"}}]}""";
         var responses = await Task.WhenAll(Enumerable.Range(1, 8).Select(async caller =>

@@ -26,7 +26,7 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
         var old = issuer.Sign("app");
         var file = cluster.Users.Authority.Write("token", $"{old}\n");
         var app = cluster.Users.Connect(null, options => options.TokenFile = file);
-        // This is how a pipe looks after its first read.
+        // Empty the token file to simulate a pipe, which can be read only once.
         await File.WriteAllTextAsync(file, "");
         var user = (await app.Users.WhoAmIAsync())!;
         Assert.Equal(("renewed:app", "renewed"), (user.Name, user.Roles.Single()));

@@ -13,7 +13,7 @@ public sealed class WatchMemoryTests(PipelineNode node) : IClassFixture<Pipeline
 {
     private const int Watches = 400;
 
-    /// <summary>Both ends of an HTTP/1.1 connection, which the limit on connections covers.</summary>
+    /// <summary>The memory of both ends of an HTTP/1.1 connection, which is bounded by the connection limit.</summary>
     private const int ConnectionBytes = 8 << 10;
 
     private readonly List<Socket> _sockets = [];

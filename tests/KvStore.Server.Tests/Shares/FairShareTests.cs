@@ -7,7 +7,8 @@ using KvStore.Server.Tests.Tls;
 namespace KvStore.Server.Tests.Shares;
 
 /// <summary>
-/// Per-user rate limits on a running node. One large value exceeds the quota for longer than any test waits.
+/// Tests per-user rate limits on a running node. After one large value, a user stays throttled for longer than any test
+/// waits.
 /// </summary>
 public sealed class FairShareTests(NodeWithTls secured) : IClassFixture<NodeWithTls>
 {

@@ -49,7 +49,9 @@ public sealed class CloneAdmissionTests
         Assert.True(restarted.Transport.Processes.HasOther(Third, Clone));
     }
 
-    /// <summary>Connects as a process that has started on the directory which the first run of node 3 left.</summary>
+    /// <summary>
+    /// Connects as a process that was started on the data directory as it was after the first run of node 3.
+    /// </summary>
     private static void Dial(End from, ulong process, End to)
     {
         var identity = new PeerIdentity("c"u8.ToArray(), Third, new byte[] { 3 }, from.EndPoint.ToString());

@@ -38,7 +38,7 @@ internal sealed class LargeClusterRun
     /// <summary>If set, each phase ends after this much virtual time, and its outcome is not judged.</summary>
     public TimeSpan? PhaseTime { get; init; }
 
-    /// <summary>The load without a hot spot, which follows the bytes.</summary>
+    /// <summary>The load of each cell when there is no hot spot, which is proportional to the cell's size.</summary>
     private Func<int, double> LoadOf { get; }
 
     /// <summary>Returns false if the cluster did not settle in some phase, or settled out of balance.</summary>
@@ -71,7 +71,9 @@ internal sealed class LargeClusterRun
         return _failures.Count == 0;
     }
 
-    /// <summary>The new nodes must receive their share, and no other node needs to receive anything.</summary>
+    /// <summary>
+    /// Adds nodes, and returns the fewest bytes that must be copied: the new nodes' share of the data.
+    /// </summary>
     private double Grow(int nodes)
     {
         var added = nodes - _cluster.Map.Nodes.Count;

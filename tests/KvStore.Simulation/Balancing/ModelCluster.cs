@@ -130,7 +130,9 @@ internal sealed class ModelCluster
     /// <summary>A new leader has the history of hand-offs, but none of its predecessor's observations.</summary>
     public void ChangeMetaLeader() => _surveyor = new BalancingInputBuilder(Policy);
 
-    /// <summary>Halves the widest ranges in place, as if the cluster had a longer past.</summary>
+    /// <summary>
+    /// Halves the widest ranges without moving them, until the cluster has the given number of ranges.
+    /// </summary>
     public void CutInto(int count)
     {
         var (ranges, last) = (Map.Ranges.ToList(), Map.LastRange.Value);

@@ -15,9 +15,7 @@ internal sealed class Candidacy(LeaseId lease, TimeSpan timeToLive, string value
     public TimeSpan TimeToLive => timeToLive;
     /// <summary>The value with which the client campaigned.</summary>
     public string Value => value;
-    /// <summary>
-    /// Whether retries are deduplicated by more than the lease, so that the campaign wins at most once.
-    /// </summary>
+    /// <summary>Whether a client session deduplicates the retries, so that the campaign wins at most once.</summary>
     public bool WinsOnce { get; init; }
 
     public long Called { get; set; } = Never;

@@ -15,7 +15,7 @@ internal sealed class LiveCopiesCheck : ReplicaCheck
     private static readonly TimeSpan Notice = TimeSpan.FromSeconds(3), Heard = TimeSpan.FromMilliseconds(500);
 
     private readonly VirtualCluster _cluster;
-    /// <summary>When the first replica's latest response to a heartbeat of the second replica arrived.</summary>
+    /// <summary>For each pair of follower and leader, when the follower's latest heartbeat response arrived.</summary>
     private readonly Dictionary<(ReplicaId, ReplicaId), MonotonicTime> _heard = [];
     private readonly Dictionary<GroupId, SortedDictionary<LogIndex, (Term Term, Configuration Configuration)>> _changes
         = [];

@@ -32,7 +32,7 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
     }
 
     /// <summary>
-    /// Records that a node has started or resumed the leg. The node may report a later start than was requested if a
+    /// Records that a node has started or resumed the watch. The node may report a later start than was requested if a
     /// merge has skipped revisions. <see cref="Finish"/> still expects every write from the requested revision on.
     /// </summary>
     public void Opened(WatchLeg leg, ulong first, ulong acknowledged)

@@ -81,7 +81,8 @@ internal sealed class SimulatedClient
                 if (reply.Answer.Status == CommandStatus.SessionExpired)
                 {
                     _sessions.Remove(session.Group);
-                    // Moves end sessions often. If no attempt can have applied, the SDK opens a new one and retries.
+                    // Range moves often make sessions expire. If no attempt can have been applied, the SDK opens a new
+                    // session and retries.
                     if (_run.Options.MovesRanges && !ambiguous && _run.Cluster.Clock.Now < since + TimeLimit)
                         return await WriteAsync(key, command);
                     return new WriteOutcome(WriteKnowledge.Unknown, default);
@@ -136,7 +137,7 @@ internal sealed class SimulatedClient
     public Task<Reply<T>> CallAsync<T>(GroupId? leaderOf, Func<VirtualNode, Task<T>> call) =>
         CallRoutedAsync(() => leaderOf, call);
 
-    /// <summary>The same for a call whose group may change between the attempts.</summary>
+    /// <summary>Like <c>CallAsync</c>, but for a call whose group may change between attempts.</summary>
     public async Task<Reply<T>> CallRoutedAsync<T>(Func<GroupId?> route, Func<VirtualNode, Task<T>> call)
     {
         var until = _run.Cluster.Clock.Now + TimeLimit;

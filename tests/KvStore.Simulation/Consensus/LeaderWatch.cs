@@ -40,7 +40,7 @@ internal sealed class LeaderWatch
             return;
         }
         var node = replica.Node;
-        // New members get their time to answer.
+        // A configuration change restarts the time limit, so that new members have time to respond.
         if (node.Role != RaftRole.Leader || !ReferenceEquals(node.Configuration, state.Configuration))
             (state.Configuration, state.LeaderSince) = (node.Configuration, now);
         if (replica.SyncCount != state.Unsynced || replica.UnsyncedCount == 0)

@@ -194,7 +194,7 @@ internal sealed class RandomCluster
     {
         if (Chance(0.5))
         {
-            // A bridge: two replicas do not hear each other, the others hear both.
+            // Two replicas cannot reach each other, while the others can reach both.
             var (a, b) = (RandomReplica(), RandomReplica());
             _cut.Add((a, b));
             _cut.Add((b, a));

@@ -58,7 +58,10 @@ internal sealed class CrossGroupScene
         _run.Cluster.Clock.After(LookInterval, LookRepeatedly);
     }
 
-    /// <summary>Key locks belong to parts, so none remains without one.</summary>
+    /// <summary>
+    /// Describes the remaining prepared parts and commit records. Key locks need no separate check, because each
+    /// belongs to a prepared part.
+    /// </summary>
     private IEnumerable<string> Leftovers() =>
         from node in _run.Cluster.Up
         where !_run.Machines.IsCorrupt(node)

@@ -31,7 +31,8 @@ internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, 
         earliest[^1] = long.MaxValue;
         for (var i = history.Count - 1; i >= 0; i--)
             earliest[i] = Math.Min(earliest[i + 1], AcknowledgedAt(history[i]));
-        // A call needs time to reach a node, so it also follows an acknowledgement of the same instant.
+        // A call needs time to reach a node, so it must also see a write that was acknowledged at the instant of the
+        // call.
         var firstUnseen = 0;
         foreach (var seen in byRevision)
         {

@@ -6,8 +6,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Makes all clients act together: on a regular beat, and a few milliseconds before each planned fault. A commit takes
-/// only milliseconds, so clients that paused independently would rarely meet each other or a fault.
+/// Makes all clients act together: at regular intervals, and a few milliseconds before each planned fault. A commit
+/// takes only milliseconds, so the commits of independent clients would rarely overlap each other or a fault.
 /// </summary>
 internal sealed class Pace(VirtualCluster cluster, FaultPlan plan)
 {

@@ -7,7 +7,9 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Simulation.CrossGroup;
 
-/// <summary>A continuous backup of one range: it holds the history and saves each write with its date.</summary>
+/// <summary>
+/// A continuous backup of one range. It places a retention hold, and saves each write with its timestamp.
+/// </summary>
 internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
 {
     public const string Check = "restore";
@@ -21,7 +23,9 @@ internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
     /// <summary>In order of revision.</summary>
     public List<Change> Changes { get; } = [];
 
-    /// <summary>The cluster has promised that all writes with an earlier date are in <see cref="Changes"/>.</summary>
+    /// <summary>
+    /// The cluster guarantees that all writes with an earlier timestamp are in <see cref="Changes"/>.
+    /// </summary>
     public ulong Covered { get; private set; }
 
     /// <summary>The first call places the hold, and later ones save writes. Returns false without an answer.</summary>

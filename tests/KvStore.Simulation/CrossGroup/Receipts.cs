@@ -60,7 +60,9 @@ internal sealed class Receipts(SimulationRun run, string workload)
                     run.Findings.Report(Check, $"{workload}: a value without a lease or TTL was collected: {write}");
     }
 
-    /// <summary>A lease is used slightly longer than it lives, so that some transactions meet its expiry.</summary>
+    /// <summary>
+    /// Clients use a lease for slightly longer than its TTL, so that it expires during some transactions.
+    /// </summary>
     private async Task<LeaseId> LeaseAsync(SimulatedClient client)
     {
         if (client.Time < _leaseUsedUntil) return _lease;

@@ -4,9 +4,9 @@ using KvStore.Simulation.Running;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// The bank under a continuous backup and wrong wall clocks. In the end it is restored to every second, and each
-/// restored state must have the exact total. All writes of a transaction have one date, which is not earlier than the
-/// dates of the values that it read or replaced.
+/// Runs bank transfers under a continuous backup and skewed wall clocks. At the end, every recovery point is restored
+/// and must have the exact total. All writes of a transaction must have one timestamp, which is not earlier than those
+/// of the values that it read or replaced.
 /// </summary>
 internal sealed class RestoreWorkload(SimulationRun run, string name) : TransferWorkload(run, name)
 {

@@ -3,7 +3,9 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.CrossGroup;
 
-/// <summary>Sets the wall clock of each machine up to three seconds wrong, and steps one of them each second.</summary>
+/// <summary>
+/// Skews the wall clock of each machine by up to three seconds, and makes one clock jump each second.
+/// </summary>
 internal static class WrongWallClocks
 {
     private static readonly TimeSpan ErrorMax = TimeSpan.FromSeconds(3);

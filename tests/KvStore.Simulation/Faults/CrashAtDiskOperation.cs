@@ -12,7 +12,7 @@ internal sealed class CrashAtDiskOperation : IFault
     {
         if (!scene.MayTakeDown()) return null;
         var node = scene.AnyNode();
-        // Machines notices the stopped disk and cuts the power.
+        // The Machines class detects the stopped disk and cuts the power.
         node.Disk.StopAtOperation = node.Disk.OperationCount + 1 + scene.Random.Next(60);
         return () => scene.Run.Machines.Start(node);
     }

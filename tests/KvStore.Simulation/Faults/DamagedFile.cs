@@ -46,7 +46,7 @@ internal sealed class CorruptFile : IFault
         if (node.IsUp) scene.Run.Findings.Report("damage is refused", $"node {node.Id} starts although {what}");
     }
 
-    /// <summary>Null when there is no batch that enough others follow in its segment.</summary>
+    /// <summary>Returns null if no batch is followed by enough other batches in its segment.</summary>
     private static string? FlipBatch(VirtualNode node, string directory, VirtualRandom random)
     {
         List<(string Path, long Offset, ulong Segment, ulong Sequence)> batches = [];

@@ -14,17 +14,23 @@ internal static class FaultList
         new CorruptFile(), new WipedNode(), new CorruptSnapshot(),
     ];
 
-    /// <summary>Every run across groups has these too. In <see cref="All"/>, they would change all seeds.</summary>
+    /// <summary>
+    /// Additional faults for runs across groups. Adding them to <see cref="All"/> would change the fault plans of all
+    /// seeds.
+    /// </summary>
     public static IReadOnlyList<IFault> AcrossGroups { get; } =
         [new SlowTakeover(), new CutBetweenLeaders(), new RepeatedFrames()];
 
-    /// <summary>Every run with regions has these too.</summary>
+    /// <summary>Additional faults for runs with regions.</summary>
     public static IReadOnlyList<IFault> AcrossRegions { get; } = [new RegionLoss(), new RegionIsolation()];
 
-    /// <summary>Every run with a paged index has these too.</summary>
+    /// <summary>Additional faults for runs with a paged index.</summary>
     public static IReadOnlyList<IFault> InPages { get; } = [new FlippedIndexPage()];
 
-    /// <summary>The faults that a world can name. Only a named fault takes a disk's whole reserve at once.</summary>
+    /// <summary>
+    /// The faults that can be selected by name. The fault "no-space" uses up a disk's whole reserve at once, and occurs
+    /// only when it is selected.
+    /// </summary>
     public static IEnumerable<IFault> Nameable =>
     [
         .. All, .. AcrossGroups, .. AcrossRegions, .. InPages, new DiskFull("no-space", roomMax: 4096),

@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>A node hears the others and they do not hear it, or the other way round.</summary>
+/// <summary>Drops either all outgoing or all incoming frames of one node.</summary>
 internal sealed class OneWayCut : IFault
 {
     public string Name => "one-way";

@@ -24,8 +24,8 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     private static readonly TimeSpan LeadMax = TimeSpan.FromMilliseconds(40), AnswerTime = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// No cut divides an interval that a workload scans or watches. The letters f, m and s are left out because some
-    /// faults write just behind the start of a range, where the phantom workload has its rows.
+    /// The split keys, none of which divides an interval that a workload scans or watches. The letters f, m and s are
+    /// omitted because some faults write just after the start of a range, where the phantom workload has its rows.
     /// </summary>
     private readonly List<string> _cuts =
     [

@@ -21,7 +21,7 @@ internal sealed class IndexedTable(Findings findings, string prefix, params IRea
     /// <summary>Whether the index of names has become ready. It is never dropped afterwards.</summary>
     public bool HasNames { get; set; }
 
-    /// <summary>Whether a write of the pair has been acknowledged.</summary>
+    /// <summary>Whether a write of the two records that swap their unique names has been acknowledged.</summary>
     public bool HasPair { get; set; }
 
     public long NewStamp()

@@ -40,7 +40,8 @@ internal static class NodeModel
         new(record.Key.ToStringUtf8(), record.Value.ToStringUtf8());
 
     /// <summary>
-    /// Picks a key that divides the entries of an index. One of them separates the names of the pair.
+    /// Picks a split key among the entries of an index. One candidate separates the two unique names that
+    /// <see cref="TableWriter"/> swaps.
     /// </summary>
     public static ByteString PickCut(IndexDefinition index, VirtualRandom random)
     {

@@ -105,7 +105,10 @@ internal sealed class TableReader(SimulatedClient client, IndexedTable table)
         client.Run.Count(Compared);
     }
 
-    /// <summary>A page that mixes two states misses a name of the pair, or shows two different writes of it.</summary>
+    /// <summary>
+    /// Queries the two records that swap their unique names. A page that is not read atomically would miss one name, or
+    /// show records from two different swaps.
+    /// </summary>
     private async Task ReadPairAsync()
     {
         var (query, count) = ModelQuery.DrawForPair(client.Random.Next);

@@ -86,7 +86,10 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
             table.Report($"the malformed value of {key} was accepted");
     }
 
-    /// <summary>The pair has the first and the last key, so every split of the table separates it.</summary>
+    /// <summary>
+    /// Swaps the unique names of two records. They have the first and the last key, so every split of the table
+    /// separates them.
+    /// </summary>
     private async Task SwapPairAsync(long stamp)
     {
         var (first, second) = client.Random.Chance(50) ? ("a", "z") : ("z", "a");

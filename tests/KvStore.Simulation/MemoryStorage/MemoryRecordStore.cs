@@ -151,7 +151,10 @@ internal sealed class MemoryRecordStore : IRecordStore
         return true;
     }
 
-    /// <summary>Moves the live ones of the oldest records to the end. Two of three steps empty no file.</summary>
+    /// <summary>
+    /// Reclaims the oldest records, and moves those that are still live to the end of the log. Only every third step
+    /// can free a file.
+    /// </summary>
     public ReclaimStep? Reclaim(long until, IsLive isLive)
     {
         lock (_lock)

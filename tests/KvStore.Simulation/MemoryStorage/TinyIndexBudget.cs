@@ -5,7 +5,7 @@ namespace KvStore.Simulation.MemoryStorage;
 /// <summary>A budget under which a few dozen keys fill several partitions, and only a few pages are cached.</summary>
 public static class TinyIndexBudget
 {
-    /// <summary>Keys of more than a quarter of this stay in memory.</summary>
+    /// <summary>The size of an index page. Keys that are longer than a quarter of a page stay in memory.</summary>
     public const int PageBytes = 128;
 
     public static IndexBudget Create(int partitionPages = 2, bool readsInBackground = false) => new(12 << 10)

@@ -13,8 +13,8 @@ internal static class PlantPins
     private const int OtherSeeds = 100;
 
     /// <summary>
-    /// Whether a seed that was recorded earlier must also pass without its bug. That doubles the cost, and the other
-    /// simulations already show a check that fails without any bug.
+    /// Whether each recorded seed is also run without its bug, and must then pass. This doubles the cost, and the other
+    /// simulations would already reveal a check that raises false alarms.
     /// </summary>
     public static bool ConfirmsKnownSeeds => Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
 
@@ -61,7 +61,7 @@ internal static class PlantPins
         ?? Enumerable.Range(1, OtherSeeds).Prepend(pinned).Distinct()
             .Select(seed => PlantSearch.Find(bug, world, seed)).FirstOrDefault(finding => finding is not null);
 
-    /// <summary>A seed that fails without any bug shows nothing about one.</summary>
+    /// <summary>A seed that also fails without the planted bug does not prove that the bug is detected.</summary>
     private static int FailWithoutBug(IEnumerable<(string World, int Seed)> pins, TextWriter output)
     {
         var failing = 0;

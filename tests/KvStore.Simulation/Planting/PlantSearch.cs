@@ -25,7 +25,7 @@ internal static class PlantSearch
         for (var seed = 1; Environment.CpuUsage.TotalTime - start < limit; seed++)
             foreach (var each in WorldsOf(bug, world))
             {
-                // A seed that fails without the bug shows nothing about it.
+                // A seed that also fails without the planted bug does not prove that the bug is detected.
                 if (Find(bug, each, seed) is { } found && Judge(each, seed) is null)
                     return found with { Time = Environment.CpuUsage.TotalTime - start };
                 if (Environment.CpuUsage.TotalTime - start >= limit) return null;

@@ -92,7 +92,10 @@ internal sealed class QuorumLossRun : IDisposable
                 _findings.Report("reconciliation", $"group {replica.Group}: {problem}");
     }
 
-    /// <summary>One replica of a data group falls behind, and its other two are lost. Every group keeps one.</summary>
+    /// <summary>
+    /// Picks one replica of a data group to fall behind, and its other two to be lost. Every group keeps at least one
+    /// replica.
+    /// </summary>
     private (NodeId Behind, List<NodeId> Lost) PickVictims(ClusterMap map)
     {
         var nodes = _random.Pick([.. map.Groups.Where(group => group.Id != GroupId.Meta)]).Replicas

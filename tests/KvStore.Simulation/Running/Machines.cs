@@ -81,7 +81,9 @@ internal sealed class Machines(SimulationRun run)
         }
     }
 
-    /// <summary>The cluster would repair a replica that a crash has damaged, and so hide it.</summary>
+    /// <summary>
+    /// Reports replicas that a crash has corrupted, before the cluster's automatic repair hides the corruption.
+    /// </summary>
     private void CheckReplicas(VirtualNode node)
     {
         if (IsCorrupt(node) || node == UnderRepair) return;

@@ -59,7 +59,7 @@ internal sealed class Recovery(SimulationRun run)
     private List<VirtualNode> PickMajority()
     {
         var healthy = run.Cluster.Nodes.Where(node => !run.Machines.IsCorrupt(node)).ToList();
-        // While replicas move, no map gives the members with certainty.
+        // While replicas move, the cluster map may not show a group's actual members, so all healthy nodes are needed.
         if (run.Shape.HasSpareNodes) return healthy;
         for (var i = healthy.Count - 1; i > 0; i--)
         {

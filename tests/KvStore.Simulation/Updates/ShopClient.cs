@@ -16,7 +16,7 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
     /// <summary>Protects the stock with either a bound or an integer condition.</summary>
     public async Task SellAsync()
     {
-        // As text, a one-digit stock compares higher than 10.
+        // A sale of 10 items reveals a stock that is compared as text, because "9" sorts after "10".
         var sale = shop.BeginSale(client.Random.Pick([1, 1, 2, 3, 10]));
         var (id, decrement) = (Shop.Text(sale.Id), new BoundedIncrement { Delta = -sale.Items });
         var items = new NumberedPut

@@ -19,7 +19,9 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
     private static readonly string[] Keys = [.. "acfhkoqux".Select(letter => $"{letter}/copied")];
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(1), CleanUpTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>The highest acknowledged version of each key. A version is a fence followed by a batch.</summary>
+    /// <summary>
+    /// The highest acknowledged version of each key. A version combines the fencing token with the batch number.
+    /// </summary>
     private readonly SortedDictionary<string, ulong> _acknowledged = new(StringComparer.Ordinal);
     private ulong _lastFence;
 

@@ -54,7 +54,7 @@ internal sealed class WatchWorkload : IWorkload
         _log.Look();
         var limit = _run.Cluster.Clock.Now + TimeSpan.FromSeconds(40);
         var follower = new WatchFollower(client, _check);
-        // Other workloads may still write, so the goal is fixed first.
+        // Other workloads may still write, so record the revision that each watch must reach before waiting for it.
         var newest = _current.ToDictionary(leg => leg,
             leg => _log.NewestOf(_run.RangeOf(Encoding.UTF8.GetString(leg.Query.Start.Span))!.Id));
         bool IsCaughtUp(WatchLeg leg) => leg.Position >= newest[leg];

@@ -17,13 +17,13 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
     public int FramesSent { get; private set; }
     public long FramesLost { get; private set; }
 
-    /// <summary>Sees each frame that arrives; false drops it.</summary>
+    /// <summary>Called for each arriving frame. Returning false drops the frame.</summary>
     public Func<NodeId, NodeId, PeerFrame, bool>? Filter { get; set; }
 
-    /// <summary>Sees each frame that is sent, before anything can happen to it.</summary>
+    /// <summary>Called for each sent frame, before any fault affects it.</summary>
     public Action<NodeId, NodeId, PeerFrame>? Sent { get; set; }
 
-    /// <summary>Sees each frame that a node takes.</summary>
+    /// <summary>Called for each frame that is delivered to a node.</summary>
     public Action<PeerFrame>? Arrived { get; set; }
 
     /// <summary>The current faults of the whole network.</summary>

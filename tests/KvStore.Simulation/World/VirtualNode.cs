@@ -53,7 +53,7 @@ internal sealed class VirtualNode
     /// <summary>Whether the process is paused. Its clock keeps running.</summary>
     public bool IsFrozen => _freezes > 0;
 
-    /// <summary>Its workers may take turns.</summary>
+    /// <summary>Whether the node's workers may run.</summary>
     public bool MayRun => IsUp && !IsFrozen && !Workers.IsStopped;
 
     /// <summary>When the process exited. The value is meaningless while the node is up.</summary>

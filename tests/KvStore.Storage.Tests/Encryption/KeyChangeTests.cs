@@ -20,7 +20,7 @@ public sealed class KeyChangeTests
 
     private readonly Random _random = new(1);
 
-    /// <summary>The start after the failure has any setting, and is followed by another power failure.</summary>
+    /// <summary>After the failure, the node restarts with a random key setting, and then loses power again.</summary>
     [Theory, InlineData(0, 1), InlineData(1, 2), InlineData(1, 0)]
     public void A_crash_or_failure_at_any_disk_operation_of_a_key_change_loses_nothing(int from, int to)
     {

@@ -16,7 +16,8 @@ public sealed class BesideReadersTests
     private readonly ConcurrentQueue<Exception> _checkpointFailures = new();
     private volatile bool _isWritten;
     /// <summary>
-    /// Checkpoints that the writer began, those that the reclaim worker has answered, and its passes.
+    /// The numbers of checkpoints that the writer has begun, of checkpoints that the reclaim worker has handled, and of
+    /// reclaim passes.
     /// </summary>
     private volatile int _begun, _handled, _passes;
 
@@ -99,7 +100,8 @@ public sealed class BesideReadersTests
             if (revision % 100 == 0 && revision > kept) range.Compact(new Revision(revision - kept));
             store.CompactionBacklog.FreeStep();
             if (revision % 500 == 0) BeginCheckpoint(store, checkpointed);
-            // However slow the machine is, some passes run beside the readers, and none is left at the end.
+            // Wait for the reclaim worker, so that even on a slow machine some passes overlap the reads and none is
+            // pending at the end.
             while (revision % 3000 == 0 && (_passes < (int)revision / 3000 || _handled < _begun))
             {
                 SpinWait.SpinUntil(() => _handled == _begun || reclaim.IsCompleted);

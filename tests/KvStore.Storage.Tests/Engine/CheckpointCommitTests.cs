@@ -80,7 +80,7 @@ public sealed class CheckpointCommitTests : IDisposable
         store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0),
             new byte[PageBytes - store.LogEnd - HeaderBytes]);
         var end = store.LogEnd;
-        // A smaller share makes every full page read-only.
+        // Shrinking the store's memory makes every full page read-only.
         store.Resize(options with { MemoryBytes = 4 * PageBytes });
         var outcome = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -100,7 +100,7 @@ public sealed class CheckpointCommitTests : IDisposable
         _twins.LogSyncsMayEnd.Reset();
         store.BeginCheckpoint(default, _ => { });
 
-        // A step that starts would otherwise wait for the blocked sync.
+        // The callback unblocks the sync, so that the test does not hang if a reclaim step starts.
         var step = store.Reclaim(store.LogEnd, (in RecordId _, ReadOnlySpan<byte> _) =>
         {
             _twins.LogSyncsMayEnd.Set();

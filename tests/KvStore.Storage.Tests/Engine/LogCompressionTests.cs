@@ -96,7 +96,9 @@ public sealed class LogCompressionTests : IDisposable
         Assert.InRange(_twins.LogBytesRead - before, 1, bytesMax);
     }
 
-    /// <summary>A block holds 16 records. In the first format, only those behind the wanted one can be found.</summary>
+    /// <summary>
+    /// A block holds 16 records. In the first format, a read can cache only those that follow the requested record.
+    /// </summary>
     [Theory, InlineData(CompressedFormat.SmallFrames, 15), InlineData(CompressedFormat.WholeBlocks, 3)]
     public void A_cache_with_free_room_receives_the_other_records_of_a_block(CompressedFormat format, int keysPerMiss)
     {
@@ -248,7 +250,8 @@ public sealed class LogCompressionTests : IDisposable
         using var records = _twins.Factory.Open(Store);
         records.ScanRecovered(static (in _, in _) => { });
         records.CompleteRecovery();
-        // The step has read the whole file once before it asks about the first record.
+        // The reclaim step reads the whole file once before its first callback, so the file is corrupted after that
+        // read.
         var hasFlipped = false;
         Assert.Throws<RecordCorruptException>(() => records.Reclaim(records.LogEnd, (in _, _) =>
         {

@@ -44,13 +44,13 @@ public sealed class LogMemoryTests
         using var store = (FasterRecordStore)factory.Open(twins.Directory);
         var (record, count) = (new byte[RecordBytes], 0UL);
 
-        // A share never exceeds the buffer of 32 pages that the store opened with, and is at least four pages.
+        // A store's memory never exceeds the 32 pages that it opened with, and is at least four pages.
         foreach (var (stores, pages) in new[] { (2, 30), (6, 10), (60, 4), (3, 20), (1, 32), (10, 6) })
         {
             factory.ShareAmong(stores);
             factory.ResizeOpened();
             Fill(pages: 40);
-            // If the disk lags behind, the smallest share also keeps one unused page.
+            // If the disk lags behind, a store with the minimum of four pages also keeps one unused page.
             Assert.InRange(Fill(pages: 40), pages - 3, Math.Max(pages, 5));
         }
         for (var revision = 1UL; revision <= count; revision += 97)

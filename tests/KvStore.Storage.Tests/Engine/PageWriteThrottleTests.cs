@@ -78,7 +78,7 @@ public sealed class PageWriteThrottleTests : TimeProvider
         Assert.NotEqual(TimeSpan.Zero, WritePage());
     }
 
-    /// <summary>Returns how long a page takes beside a busy log.</summary>
+    /// <summary>Returns how long a page write takes while the write-ahead log is busy.</summary>
     private TimeSpan WritePage()
     {
         var began = _now;

@@ -159,7 +159,7 @@ public sealed class PagedModelTests : IDisposable
         EndSnapshots();
         GroupStoreTests.Checkpoint(_store, "");
         var saved = _range.Index.Paged is { Settled.Value: > 0 } paged ? paged.File : null;
-        // The steps after the cut must not overwrite what the checkpoint lists.
+        // Compaction steps after the checkpoint must not overwrite the pages that it refers to.
         _range.Compact(_range.Revision);
         while (!_store.CompactionBacklog.IsEmpty) _store.CompactionBacklog.FreeStep();
         _store.Dispose();

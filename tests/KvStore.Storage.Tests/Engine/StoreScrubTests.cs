@@ -20,7 +20,7 @@ public sealed class StoreScrubTests : IDisposable
     [InlineData(6, 0x80)] // the tombstone flag
     [InlineData(7, 0x01)] // the valid flag
     [InlineData(7, 0x02)] // the sealed flag
-    [InlineData(9, 0x01)] // the stay
+    [InlineData(9, 0x01)] // the range incarnation
     [InlineData(16, 0x04)] // the revision
     [InlineData(32, 0x01)] // the length, slightly
     [InlineData(34, 0x10)] // the length, beyond the page

@@ -114,7 +114,7 @@ public sealed class StoredIndexTests : IDisposable
     }
 
     [Theory]
-    [InlineData(9, 1)] // the stay
+    [InlineData(9, 1)] // the range incarnation
     [InlineData(100, 1)] // the value
     [InlineData(0, RecordBytes)] // the whole record, which then looks like unused space
     public void A_corrupt_record_that_the_start_skips_is_found_by_a_read_and_by_the_scrubber(int offset, int length)

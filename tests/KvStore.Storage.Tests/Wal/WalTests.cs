@@ -311,7 +311,7 @@ public sealed class WalTests
         }
         catch (ArgumentOutOfRangeException)
         {
-            return 0; // Compacted between the question and the read: the writer was faster.
+            return 0; // The entry was compacted before it could be read.
         }
     }
 

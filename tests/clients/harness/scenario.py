@@ -9,7 +9,7 @@ Body = Callable[[Stage], None]
 
 
 class Lane(Enum):
-    """The scenarios of a lane share its threads, whose number is the value."""
+    """A thread pool that scenarios share. The value is its number of threads."""
 
     QUICK = 4
     WAITING = 100

@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 TIME_LIMIT = 240
-"""Only ends a scenario that hangs, which then raises a TimeoutError."""
+"""The time after which a hanging scenario raises a TimeoutError."""
 
 
 def wait_until(condition: Callable[[], Any]) -> Any:

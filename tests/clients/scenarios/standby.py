@@ -11,7 +11,7 @@ from harness.waiting import growing, wait_until
 from .leases import held
 
 Steps = Iterator[None]
-"""A check that yields once, for the time in which the standby is promoted and the proxy is pointed at it."""
+"""A check that yields once. While it is suspended, the standby is promoted and the proxy is pointed at it."""
 
 
 def watches_and_locks_are_lost(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:

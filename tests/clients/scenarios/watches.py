@@ -21,7 +21,7 @@ def another_sdk_resumes_a_watch(stage: Stage) -> None:
 def a_watch_has_no_gap_and_no_duplicate_when_its_connection_is_cut(stage: Stage) -> None:
     kv, key = stage.connect_through_proxy(), stage.name
     kv.watch(key)
-    # The first cut comes before any change, when only the start of the watch gives a position.
+    # The first disconnection precedes any event, so the watch must resume from the position at which it started.
     for _ in range(3):
         stage.proxy.take_down()
         missed = stage.rival.increment(key)

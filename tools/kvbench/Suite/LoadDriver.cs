@@ -25,7 +25,7 @@ internal sealed partial class LoadDriver
     public static Task<LoadResult> RunClosedAsync(Func<ValueTask> operation, int callers, Task end) =>
         RunClosedAsync(_ => operation(), callers, end);
 
-    /// <summary>The same for an operation that receives its caller's number.</summary>
+    /// <summary>Like the other overload, but the operation receives its caller's number.</summary>
     public static async Task<LoadResult> RunClosedAsync(Func<int, ValueTask> operation, int callers, Task end)
     {
         var driver = new LoadDriver(operation);

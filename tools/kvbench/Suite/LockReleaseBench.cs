@@ -14,7 +14,10 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
     private const string CoordinatorPrefix = "b-open/", ParticipantPrefix = "j-open/";
     private static readonly TimeSpan LoadTime = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>A put that takes longer has met a lock. No election ends sooner.</summary>
+    /// <summary>
+    /// A put that takes longer has waited for a key lock. Such a wait includes an election, which always exceeds this
+    /// time.
+    /// </summary>
     private static readonly TimeSpan UnlockedPutMax = TimeSpan.FromMilliseconds(150);
 
     /// <returns>Null if no kill left a key locked.</returns>

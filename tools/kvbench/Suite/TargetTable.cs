@@ -9,7 +9,7 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
 {
     public bool HasEtcdColumn { get; init; }
 
-    /// <summary>The heading of that column, for a benchmark that compares with another system.</summary>
+    /// <summary>The name of the system that the benchmark compares with, which is the heading of its column.</summary>
     public string PeerName { get; init; } = "etcd";
 
     /// <summary>

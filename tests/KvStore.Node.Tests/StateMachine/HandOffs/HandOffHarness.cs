@@ -43,7 +43,7 @@ internal sealed class HandOffHarness : IDisposable
 
     public IEnumerable<RangeDescriptor> Ranges => Map.Ranges.Where(range => range.Keyspace == KeyspaceId.Default);
 
-    /// <summary>Every command of a driver, so that a test can apply it again later.</summary>
+    /// <summary>All commands that hand-offs have applied, so that a test can replay them later.</summary>
     public List<(ulong Group, GroupCommand Command)> Steps { get; } = [];
 
     public int ChunkBytes { get; set; } = HandOffSteps.ChunkBytes;

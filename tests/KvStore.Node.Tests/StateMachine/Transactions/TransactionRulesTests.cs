@@ -157,7 +157,7 @@ public sealed class TransactionRulesTests
     [InlineData("0A0161", "transaction: field 1 is not known to this node, or does not belong here")]      // keyspace
     [InlineData("120260010A", "compare: field 12 is not known")]
     [InlineData("1A020A0A", "operation is not well-formed protobuf")]
-    // key as a number
+    // The put's key is encoded as a number instead of bytes.
     [InlineData("1A0412020801", "put: field 1 is not known")]
     [InlineData("1A03780102", "operation: field 15 is not known")]
     public void Fields_that_this_version_does_not_know_are_refused(string hex, string what)

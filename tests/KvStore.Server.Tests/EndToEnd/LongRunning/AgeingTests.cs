@@ -46,7 +46,8 @@ public sealed class AgeingTests : IAsyncLifetime
             var (token, lease) = await SignInAndGrantAsync(_cluster.DialWithExpiringCertificate());
             var newest = await WriteAsync();
             for (var passed = TimeSpan.Zero; passed < Generation; passed += step) await StepAsync();
-            // The leader dates history by sampling, so the compaction may need a few more clock steps.
+            // The leader knows the age of revisions only from periodic samples, so the compaction may need a few more
+            // clock steps.
             await Patiently.UntilAsync(async () =>
             {
                 if (await IsCompactedAsync(observer, oldest)) return true;

@@ -75,7 +75,7 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         }
         Assert.Equal(["a", "b"], completed.Order());
 
-        // The start has not changed the job, so only the lock shows that the worker has lost it.
+        // The job's start was not recorded, so only the fencing token can reveal that the worker has lost the job.
         var lost = await queue.TakeAsync(RecipeNode.Long);
         await RecipeNode.RevokeAsync(_client, $"queue/q/jobs/{lost.Id}");
         await Assert.ThrowsAsync<KvFencedException>(() => lost.CompleteAsync());

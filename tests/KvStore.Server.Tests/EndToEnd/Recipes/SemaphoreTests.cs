@@ -37,7 +37,7 @@ public sealed class SemaphoreTests(SingleNode node)
     {
         await using var client = await node.ConnectAsync();
         var semaphore = new KvSemaphore(client, "gate", 9);
-        // A waiter of any release holds the gate.
+        // Simulate a waiting caller, which holds the lock "gate" in every SDK release.
         var gate = await client.Locks.AcquireAsync("semaphore/gate/gate", RecipeNode.Long);
         var permits = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => semaphore.AcquireAsync(RecipeNode.Long)))
             .WaitAsync(RecipeNode.TimeLimit);

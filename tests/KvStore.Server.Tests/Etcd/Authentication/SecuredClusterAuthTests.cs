@@ -66,7 +66,7 @@ public sealed class SecuredClusterAuthTests : IAsyncLifetime
 
         for (var node = 0; node < 2; node++)
         {
-            // The keyspace "etcd" has a root of the same name and password, and so has the cluster.
+            // The keyspace "etcd" and the cluster each have their own user root, with the same password.
             var other = new AuthCaller(_cluster.Dial(null, node), root.Token);
             await RefusedAsync(EtcdError.InvalidAuthToken, other.Data.PutAsync("k"));
             await RefusedAsync(EtcdError.InvalidAuthToken, other.Data.GrantAsync());

@@ -199,10 +199,10 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
             server.Change(home.Options with { SharesOfUsers = $"greedy{node}=0/500" });
 
-        // One large value exceeds the limit for longer than the test runs.
+        // After one large value, the user stays throttled for longer than the test runs.
         await etcd.PutAsync("greedy/a", new string('x', 1_000_000));
         await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a"));
-        // A check of the lease's keys would deny this put.
+        // The rate limit must be checked first. The permission check on the lease's keys would deny this put.
         await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a", lease: foreign));
     }
 

@@ -16,7 +16,10 @@ internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? C
 {
     private const int SemaphorePermits = 32, Producers = 256;
 
-    /// <summary>The backlog per measured second. Workers that are faster end their measurement early.</summary>
+    /// <summary>
+    /// The number of jobs to enqueue per second of measurement. The measurement ends early if the workers complete them
+    /// faster.
+    /// </summary>
     private const int JobsForOneWorker = 1000, JobsForManyWorkers = 5000;
 
     private static readonly KvBytes Payload = new byte[100];
@@ -145,7 +148,7 @@ internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? C
         var exhausted = new TaskCompletionSource();
         return new(async caller =>
         {
-            // The rest of the backlog keeps workers from waiting at an empty queue.
+            // Stop with a fifth of the backlog left, so that no worker waits at an empty queue.
             if (Interlocked.Increment(ref started) == backlog * 4 / 5) exhausted.SetResult();
             completed[await work(caller)] = true;
         }, () => Task.FromResult<long>(completed.Count), exhausted.Task);

@@ -1,8 +1,8 @@
 namespace KvStore.Bench.Suite.RealData;
 
 /// <summary>
-/// The loads that <c>tools/bench --real-data</c> measures, in the order of its table. <see cref="Scan"/> leaves its
-/// node to <see cref="Json"/>, and <see cref="Backup"/> to <see cref="Random"/>. The longest row comes last.
+/// The loads that <c>tools/bench --real-data</c> measures, in the order of its table. <see cref="Json"/> reuses the
+/// node of <see cref="Scan"/>, and <see cref="Random"/> that of <see cref="Backup"/>. The longest row comes last.
 /// </summary>
 internal enum RealDataRow
 {

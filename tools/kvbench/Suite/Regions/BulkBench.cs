@@ -73,7 +73,7 @@ internal sealed class BulkBench(Workspace workspace, TargetOptions options)
                 .Any(replica => replica.Id == copy && replica.Kind == KvReplicaKind.Voter));
     }
 
-    /// <summary>The range takes the data groups in turn, whose ids start at 1.</summary>
+    /// <summary>Moves the range to the next data group in round-robin order. Data group ids start at 1.</summary>
     private async Task MoveRangeAsync(RegionCluster cluster)
     {
         var map = await cluster.MapAsync();

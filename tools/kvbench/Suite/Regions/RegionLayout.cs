@@ -1,6 +1,8 @@
 namespace KvStore.Bench.Suite.Regions;
 
-/// <summary>The nodes of a local cluster, which take three regions in turn, and the distance between these.</summary>
+/// <summary>
+/// The nodes of a local cluster, which are assigned round-robin to three regions, and the delay between the regions.
+/// </summary>
 internal sealed record RegionLayout(int Nodes, TimeSpan RoundTrip, TimeSpan Jitter = default)
 {
     /// <summary>The region of the leaders, and one of the two others.</summary>
