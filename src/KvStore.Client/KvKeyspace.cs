@@ -29,8 +29,6 @@ namespace KvStore.Client;
 /// </remarks>
 public sealed class KvKeyspace : IKvKeyspace
 {
-    private const int FenceNameBytesMax = 4096;
-
     private readonly KvClient _client;
     /// <summary>
     /// The key prefix, which the public methods add. Internal and private methods take keys that already include it.
@@ -61,7 +59,7 @@ public sealed class KvKeyspace : IKvKeyspace
             operation.Consistency = options.Consistency;
             operation.AtRevision = options.Revision;
             if (options.Consistency == KvConsistency.Bounded)
-                operation.MaxStalenessMilliseconds = StalenessOf(options.MaxStaleness);
+                operation.MaxStalenessMilliseconds = CallOptionChecks.StalenessOf(options.MaxStaleness);
         }
         var version = Submit(operation, cancellationToken);
         return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
@@ -100,7 +98,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        RefuseTtl(options, "A delete does not accept a TTL.");
+        CallOptionChecks.RefuseTtl(options, "A delete does not accept a TTL.");
         var operation = BeginWrite(OperationKind.Delete, _prefix.Add(key), options, cancellationToken);
         var version = Submit(operation, cancellationToken);
         return SelfConflicts.ReportIf(this, key, new ValueTask<DeleteResult>(operation, version),
@@ -128,7 +126,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<CompareAndSwapResult> CompareAndDeleteAsync(KvBytes key, KvExpectation expected,
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
-        RefuseTtl(options, "A delete does not accept a TTL.");
+        CallOptionChecks.RefuseTtl(options, "A delete does not accept a TTL.");
         var operation = BeginWrite(OperationKind.CompareAndSwap, _prefix.Add(key), options, cancellationToken);
         operation.Expectation = expected;
         operation.Deletes = true;
@@ -300,7 +298,7 @@ public sealed class KvKeyspace : IKvKeyspace
         if (options.MaxAttempts < 1)
             throw new KvInvalidArgumentException(
                 $"{nameof(KvRunOptions.MaxAttempts)} is {options.MaxAttempts}; it must be at least 1.");
-        if (options.Fence is { } fence) Checked(fence);
+        if (options.Fence is { } fence) CallOptionChecks.LockNameOf(fence);
         var run = new RunSettings(this, options, _client.TimeoutOf(options.Timeout), cancellationToken);
         return new TransactionRunner(run).RunAsync(body);
     }
@@ -339,7 +337,8 @@ public sealed class KvKeyspace : IKvKeyspace
     internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, bool usesTtl,
         KvWriteOptions? options, CancellationToken cancellationToken)
     {
-        RefuseTtl(options, "The options of a transaction cannot have a TTL. Use KvOperation.WithTimeToLive on a put.");
+        CallOptionChecks.RefuseTtl(options,
+            "The options of a transaction cannot have a TTL. Use KvOperation.WithTimeToLive on a put.");
         // An interval that covers the whole keyspace has an empty start key, so the smallest valid key is used to route
         // the transaction.
         var operation =
@@ -365,7 +364,7 @@ public sealed class KvKeyspace : IKvKeyspace
     internal ScanPager Pager(KvScanOptions? options, ulong revision = 0)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
-        options = Checked(options ?? new KvScanOptions());
+        options = CallOptionChecks.Checked(options ?? new KvScanOptions());
         return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout), revision);
     }
 
@@ -382,33 +381,12 @@ public sealed class KvKeyspace : IKvKeyspace
         if (limits.KeyRefusal(key.Length) is { } refusal) throw new KvInvalidArgumentException(refusal);
     }
 
-    internal static KvScanOptions Checked(KvScanOptions options)
-    {
-        if (options.PageSize < 0)
-            throw new KvInvalidArgumentException(
-                $"{nameof(KvScanOptions.PageSize)} is {options.PageSize}; it must not be negative.");
-        if (options.Limit < 0)
-            throw new KvInvalidArgumentException(
-                $"{nameof(KvScanOptions.Limit)} is {options.Limit}; it must not be negative.");
-        if (options.Consistency == KvConsistency.Bounded) StalenessOf(options.MaxStaleness);
-        return options;
-    }
-
     private Operation BeginWrite(OperationKind kind, KvBytes key, KvWriteOptions? options,
         CancellationToken cancellationToken)
     {
-        if (options is { Lease.IsNone: false } && kind != OperationKind.Put)
-            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Lease)} can be set only for a put.");
-        if (options is { Version: not 0 } && kind != OperationKind.Put)
-            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Version)} can be set only for a put.");
-        // Validate the version in the client, because a node would refuse the whole batch that contains this write,
-        // including the writes of other callers.
-        if (options is { Version: > long.MaxValue })
-            throw new KvInvalidArgumentException(
-                $"{nameof(KvWriteOptions.Version)} is {options.Version}; the limit is {long.MaxValue}.");
-        if (options is { Lease.IsNone: false }) RefuseTtl(options, "A key cannot have both a lease and a TTL.");
+        if (options is not null) CallOptionChecks.CheckWrite(kind, options);
         var ttl = options?.TimeToLive is { } timeToLive ? KeyTtl.ToMilliseconds(timeToLive) : 0;
-        var fence = options?.Fence is { } given ? Checked(given) : null;
+        var fence = options?.Fence is { } given ? CallOptionChecks.LockNameOf(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
         if (kind is OperationKind.Put or OperationKind.Increment) SelfConflicts.Report(this, key);
         if (options is null) return operation;
@@ -422,24 +400,6 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.FenceLock = fence;
         operation.FenceToken = options.Fence?.Token ?? 0;
         return operation;
-    }
-
-    private static void RefuseTtl(KvWriteOptions? options, string message)
-    {
-        if (options is { TimeToLive: not null } or { KeepTimeToLive: true })
-            throw new KvInvalidArgumentException(message);
-    }
-
-    private static byte[] Checked(KvFence fence)
-    {
-        var name = Utf8Text.BytesOf(fence.Lock ?? "", "lock name of the fence");
-        if (name.Length is 0 or > FenceNameBytesMax)
-            throw new KvInvalidArgumentException(
-                $"{nameof(KvWriteOptions.Fence)} names a lock of {name.Length} bytes; it must have 1 to "
-                + $"{FenceNameBytesMax}.");
-        return fence.Token != 0
-            ? name : throw new KvInvalidArgumentException(
-                $"{nameof(KvWriteOptions.Fence)} has token 0; fencing tokens start at 1.");
     }
 
     private Operation Begin(OperationKind kind, KvBytes key, TimeSpan? timeout, CancellationToken cancellationToken)
@@ -490,10 +450,4 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.Discard();
         throw new KvInvalidArgumentException(refusal);
     }
-
-    private static uint StalenessOf(TimeSpan staleness) =>
-        staleness >= TimeSpan.FromMilliseconds(1) && staleness.TotalMilliseconds <= uint.MaxValue
-        ? (uint)staleness.TotalMilliseconds
-        : throw new KvInvalidArgumentException(
-            $"{nameof(KvReadOptions.MaxStaleness)} is {staleness}; it must be between 1 ms and 49 days.");
 }

@@ -13,7 +13,7 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
     public async Task<KvQueryResult> QueryAsync(KvRange range, KvQueryOptions options,
         CancellationToken cancellationToken)
     {
-        var scan = KvKeyspace.Checked(options.Scan);
+        var scan = CallOptionChecks.Checked(options.Scan);
         var timeout = await RequireVersionAsync(ClusterFeature.Queries, scan.Timeout, cancellationToken)
             .ConfigureAwait(false);
         var request = RequestOf(prefix.Add(range), options);

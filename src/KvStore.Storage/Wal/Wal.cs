@@ -25,13 +25,7 @@ public sealed class Wal : IDisposable
     /// </summary>
     private static readonly TimeSpan QuietDelay = TimeSpan.FromMilliseconds(100);
     private const int PartBytesMax = 4 << 20;
-    /// <summary>
-    /// If the free space is below this multiple of the reserve, spare segment files are deleted, because checkpoints
-    /// and other writers need the space more.
-    /// </summary>
-    private const int SpareFilesReserveFactor = 4;
 
-    private readonly IFileSystem _fileSystem;
     private readonly WalOptions _options;
     private readonly ILogger _logger;
     private readonly ulong _walId;
@@ -43,7 +37,7 @@ public sealed class Wal : IDisposable
     private readonly SegmentSet _segments;
     private readonly VoteFile _votes;
     private readonly BatchEncoder _encoder;
-    private readonly FreeSpaceLogger _freeSpace;
+    private readonly FreeSpaceMonitor _freeSpace;
     private readonly WalBatchPlan _plan = new();
     private readonly List<GroupId> _removed = [];
 
@@ -63,14 +57,11 @@ public sealed class Wal : IDisposable
     private Exception? _failure;
     /// <summary>The summary of each group's log from recovery. It is null after <see cref="TakeRecovered"/>.</summary>
     private SortedDictionary<GroupId, RecoveredLogSummary>? _outlines;
-    private volatile bool _hasRoom = true;
-    private volatile bool _hasRoomForOthers = true;
     private GroupId? _pinning;
 
     private Wal(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger, WalReplay replay,
         SegmentSet segments, VoteFile votes)
     {
-        _fileSystem = fileSystem;
         _options = options;
         _logger = logger;
         _groups = replay.Groups;
@@ -81,7 +72,7 @@ public sealed class Wal : IDisposable
         _seed = WalFormat.SeedOf(walId);
         _partBytes = Math.Min(PartBytesMax, options.SegmentBytes / 2);
         _encoder = new BatchEncoder(walId);
-        _freeSpace = new FreeSpaceLogger(options, logger);
+        _freeSpace = new FreeSpaceMonitor(fileSystem, segments, options, logger);
         Integrity = new WalIntegrity(fileSystem, segments, votes, _gate, _seed);
     }
 
@@ -148,7 +139,7 @@ public sealed class Wal : IDisposable
         try
         {
             WriteBatch(batch);
-            CheckRoom();
+            _freeSpace.Check();
         }
         catch (Exception reason)
         {
@@ -174,8 +165,8 @@ public sealed class Wal : IDisposable
             if (now < _sealDue.Value) return _sealDue.Value - now;
             Seal();
         }
-        if (!_hasRoom) CheckRoom();
-        return _hasRoom ? RunIdleWork(now) : RoomCheckDelay;
+        if (!HasRoom) _freeSpace.Check();
+        return HasRoom ? RunIdleWork(now) : RoomCheckDelay;
     }
 
     /// <summary>Deletes all spare segment files but one, to free disk space for other uses.</summary>
@@ -260,13 +251,13 @@ public sealed class Wal : IDisposable
     /// False if the free disk space is below the reserve. The node then refuses proposals with RESOURCE_EXHAUSTED, but
     /// still serves reads.
     /// </summary>
-    public bool HasRoom => _hasRoom;
+    public bool HasRoom => _freeSpace.HasRoom;
 
     /// <summary>
     /// False if the free disk space is below <see cref="WalOptions.FloorBytes"/>. The node then also refuses deletions
     /// and entries from leaders on other nodes, because a failed WAL write would stop the node.
     /// </summary>
-    public bool HasRoomForOthers => _hasRoomForOthers;
+    public bool HasRoomForOthers => _freeSpace.HasRoomForOthers;
 
     /// <summary>The total size of the segment files that hold the live log.</summary>
     public long Bytes
@@ -339,7 +330,7 @@ public sealed class Wal : IDisposable
             _isSealed = chain.Newest.Batches.Count == 1 || chain.Newest.Batches[^1].Header.IsSeal;
             Seal();
         }
-        CheckRoom();
+        _freeSpace.Check();
     }
 
     private void WriteBatch(WalBatch batch)
@@ -404,7 +395,7 @@ public sealed class Wal : IDisposable
         _plan.Begin();
     }
 
-    private bool MustLeaveSegment => _segments.IsCurrentRetired && _hasRoom;
+    private bool MustLeaveSegment => _segments.IsCurrentRetired && HasRoom;
 
     /// <summary>Writes and syncs the batch in the encoder; returns its offset in the segment.</summary>
     private long WriteEncoded()
@@ -473,16 +464,6 @@ public sealed class Wal : IDisposable
         foreach (WalRecord record in batch.Records)
             if (record.Kind == WalRecordKind.Removed && !batch.HasHardState(record.Group)) _removed.Add(record.Group);
         _votes.Clear(_removed, _sequence);
-    }
-
-    private void CheckRoom()
-    {
-        long available = _fileSystem.AvailableBytes(_options.Directory);
-        if (available < SpareFilesReserveFactor * _options.ReserveBytes && _segments.GiveBack())
-            available = _fileSystem.AvailableBytes(_options.Directory);
-        _freeSpace.Observe(available);
-        _hasRoom = available >= _options.ReserveBytes;
-        _hasRoomForOthers = available >= _options.FloorBytes;
     }
 
     private void Fail(Exception reason)

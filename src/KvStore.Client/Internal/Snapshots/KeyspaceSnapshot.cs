@@ -75,7 +75,7 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
     public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        options = KvKeyspace.Checked((options ?? new()) with
+        options = CallOptionChecks.Checked((options ?? new()) with
         {
             Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? _timeout,
         });

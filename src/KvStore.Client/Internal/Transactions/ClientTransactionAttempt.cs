@@ -212,7 +212,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         CancellationToken cancellationToken = default)
     {
         lock (_gate) ThrowIfClosed();
-        options = KvKeyspace.Checked((options ?? new()) with
+        options = CallOptionChecks.Checked((options ?? new()) with
         {
             Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? run.Timeout,
         });
