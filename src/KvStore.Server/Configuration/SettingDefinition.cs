@@ -38,6 +38,9 @@ internal sealed class SettingDefinition
     public bool IsAddress => Type == typeof(string) && Key.EndsWith("Address", StringComparison.Ordinal);
     public bool IsNumber => Type == typeof(int);
 
+    /// <summary>Whether the setting exists only for tests, so that the help and the manual omit it.</summary>
+    public bool IsHidden => Key.StartsWith("Test", StringComparison.Ordinal);
+
     /// <summary>The allowed values of an enum setting. The list is empty for other settings.</summary>
     public IReadOnlyList<string> Choices =>
         Type.IsEnum ? [.. Enum.GetNames(Type).Select(name => name.ToLowerInvariant())] : [];

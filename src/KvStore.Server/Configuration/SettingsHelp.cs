@@ -8,11 +8,12 @@ internal static class SettingsHelp
     private const int ColumnsMax = 100;
     private const string Indent = "      ";
 
-    private static IEnumerable<SettingDefinition> All =>
+    private static IEnumerable<SettingDefinition> Listed =>
         SettingDefinition.OfNode.TakeWhile(setting => setting.Key != nameof(KvStoreServerOptions.Insecure))
             .Concat(SettingDefinition.OfFounder("N"))
             .Concat(SettingDefinition.OfNode.SkipWhile(
-                setting => setting.Key != nameof(KvStoreServerOptions.Insecure)));
+                setting => setting.Key != nameof(KvStoreServerOptions.Insecure)))
+            .Where(setting => !setting.IsHidden);
 
     /// <summary>Returns the output of <c>--help</c>.</summary>
     public static string Text()
@@ -33,7 +34,7 @@ internal static class SettingsHelp
 
 
             """.ReplaceLineEndings("\n"));
-        foreach (var setting in All)
+        foreach (var setting in Listed)
         {
             text.Append("  --").Append(setting.Key).Append(' ').Append(ValueOf(setting));
             if (setting.DefaultText.Length > 0) text.Append("   default: ").Append(Plain(setting.DefaultText));
@@ -52,7 +53,7 @@ internal static class SettingsHelp
     public static string Table()
     {
         var table = new StringBuilder("| setting | default | allowed values | description |\n|---|---|---|---|\n");
-        foreach (var setting in All)
+        foreach (var setting in Listed)
         {
             var fallback = setting.DefaultText.Length > 0 ? setting.DefaultText : "not set";
             table.Append($"| `{setting.Key}` | {fallback} | {setting.AllowedText} | {setting.Meaning} |\n");

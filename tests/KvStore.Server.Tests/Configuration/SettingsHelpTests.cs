@@ -41,13 +41,14 @@ public sealed class SettingsHelpTests
     [Theory]
     [InlineData("--help")]
     [InlineData("-h")]
-    public async Task Help_shows_every_setting_and_ends_with_0(string option)
+    public async Task Help_shows_all_but_the_test_settings_and_ends_with_0(string option)
     {
         var (code, output, errors) = await ServerProgram.RunAsync(option);
         Assert.Equal(0, code);
         Assert.Empty(errors);
-        foreach (var setting in SettingDefinition.OfNode)
+        foreach (var setting in SettingDefinition.OfNode.Where(setting => !setting.IsHidden))
             Assert.Contains(output, line => line.StartsWith($"  --{setting.Key} ", StringComparison.Ordinal));
+        Assert.DoesNotContain(output, line => line.Contains("--Test", StringComparison.Ordinal));
         Assert.Contains("  --HeartbeatMilliseconds TIME   default: 100ms", output);
         Assert.Contains("  --ValueBytesMax SIZE   default: 1536KiB", output);
         Assert.All(output, line => Assert.True(line.Length <= 110, line));
