@@ -59,6 +59,24 @@ internal sealed record MemoryPlan
     /// <summary>The budget for the open streams of the HTTP API.</summary>
     public long HttpStreamBytes => LimitBytes / 2;
 
+    /// <summary>The budget for the requests that the client port is receiving or handling.</summary>
+    public long RequestBytes => LimitBytes / 8;
+
+    /// <summary>The budget for the small responses that the client port is building or sending.</summary>
+    public long SmallResponseBytes => LimitBytes / 16;
+
+    /// <summary>The budget for the large responses that the client port is building or sending.</summary>
+    public long LargeResponseBytes => LimitBytes / 4;
+
+    /// <summary>The budget for the send queues to other nodes.</summary>
+    public long PeerQueueBytes => LimitBytes / 6;
+
+    /// <summary>The budget for the queued events of watches.</summary>
+    public long WatchQueueBytes => LimitBytes / 16;
+
+    /// <summary>The limit on the results of a writing etcd transaction. Applying it keeps two copies of them.</summary>
+    public long TransactionResultBytes => LimitBytes / 16;
+
     /// <summary>
     /// The maximum number of concurrent calls that may start while the node is <see cref="Memory.MemoryLevel.Full"/>.
     /// </summary>
@@ -79,7 +97,7 @@ internal sealed record MemoryPlan
         Memory = this,
         QueueBytesMax = Reduce(options.QueueBytesMax, DefaultGroupBytes, GroupBytes),
         SessionBytesMax = Reduce(options.SessionBytesMax, DefaultGroupBytes, GroupBytes),
-        WatchQueueBytesMax = Math.Min(options.WatchQueueBytesMax, LimitBytes / 16),
+        WatchQueueBytesMax = Math.Min(options.WatchQueueBytesMax, WatchQueueBytes),
         WatchesMax = (int)Math.Min(options.WatchesMax, LimitBytes / BytesPerWatch),
     };
 

@@ -50,7 +50,7 @@ internal sealed class ClientApi : IDisposable
     {
         (_options, _access) = (options, access);
         var keyspaces = new KeyspaceNames(node);
-        _budget = new MemoryBudget(node.MemoryPlan.LimitBytes, node.Memory, time);
+        _budget = new MemoryBudget(node.MemoryPlan, node.Memory, time);
         _etcd = new EtcdApi(options, node, ranges, router, access, disk, stopping);
         _largeResponses = new LargeResponses(router.Timers);
         Pipeline = new RequestPipeline(

@@ -13,18 +13,13 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed class ResultAdmission(OwnedRange owned, long bytesMax)
 {
-    /// <summary>
-    /// A transaction's results may use the node's memory limit divided by this number. Applying the transaction keeps
-    /// two copies of the results, which together take up to an eighth of the limit.
-    /// </summary>
-    private const int MemoryDivisor = 16;
     /// <summary>The size of a returned key's revisions, version, lease and framing.</summary>
     private const long OverheadBytesPerKey = 64;
 
     /// <summary>Returns why the commands must not be proposed, or null. It may read index pages.</summary>
     public static NodeError? Check(GroupReplica replica, OwnedRange owned, ValidatedCommands commands, MemoryPlan plan)
     {
-        var bytesMax = plan.LimitBytes / MemoryDivisor;
+        var bytesMax = plan.TransactionResultBytes;
         if (bytesMax >= TransactionLimits.EtcdResponseBytesMax || !owned.Descriptor.IsEtcd
             || commands.HasOnlyBlindWrites)
             return null;

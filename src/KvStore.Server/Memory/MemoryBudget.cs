@@ -1,3 +1,4 @@
+using KvStore.Node;
 using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Server.Requests;
@@ -13,7 +14,7 @@ namespace KvStore.Server.Memory;
 /// waiting reservation holds nothing, which rules out deadlocks. While a queue is contended, its overdue reservations
 /// are revoked, so that clients that have stopped reading or sending cannot block the others.
 /// </remarks>
-internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITimeSource time)
+internal sealed class MemoryBudget(MemoryPlan plan, MemoryPressure pressure, ITimeSource time)
 {
     private const int SmallResponseBytesMax = 256 << 10;
     /// <summary>
@@ -24,9 +25,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
-    private readonly BudgetQueue _requests = new(limitBytes / 8, pressure);
-    private readonly BudgetQueue _small = new(limitBytes / 16, pressure);
-    private readonly BudgetQueue _large = new(limitBytes / 4, pressure);
+    private readonly BudgetQueue _requests = new(plan.RequestBytes, pressure);
+    private readonly BudgetQueue _small = new(plan.SmallResponseBytes, pressure);
+    private readonly BudgetQueue _large = new(plan.LargeResponseBytes, pressure);
     private TaskCompletionSource? _repaid;
     private bool _isCheckScheduled;
 

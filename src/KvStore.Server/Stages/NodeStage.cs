@@ -16,9 +16,6 @@ namespace KvStore.Server.Stages;
 /// <summary>The second startup stage. It opens the data directory, and runs the node on its worker threads.</summary>
 internal sealed class NodeStage : IDisposable
 {
-    /// <summary>The send queues to other nodes may use the memory limit divided by this number.</summary>
-    private const int PeerQueueShare = 6;
-
     private readonly ServerEnvironment _environment;
     private readonly KvStoreServerOptions _options;
     private readonly PortsStage _ports;
@@ -41,7 +38,7 @@ internal sealed class NodeStage : IDisposable
         try
         {
             var memory = PlanMemory(gauge.LimitBytes);
-            ports.Transport.Queues.LimitBytes = memory.LimitBytes / PeerQueueShare;
+            ports.Transport.Queues.LimitBytes = memory.PeerQueueBytes;
             _cache = new RecordCache(
                 _options.RecordCacheMebibytes >= 0 ? (long)_options.RecordCacheMebibytes << 20 : memory.CacheBytes);
             var stores = new FasterRecordStoreFactory(files, StoreOptions(memory)) { MemoryBytes = memory.RecordBytes };

@@ -23,6 +23,25 @@ public sealed class MemoryPlanTests
             options.WatchQueueBytesMax >> 20, options.WatchesMax));
     }
 
+    /// <summary>
+    /// Stored data stays in memory, so its budgets must leave room for traffic. All budgets together exceed the limit,
+    /// which the memory monitor enforces, and this test keeps that excess from growing.
+    /// </summary>
+    [Theory, InlineData(MemoryPlan.LimitMebibytesMin), InlineData(512), InlineData(2048), InlineData(65_536)]
+    public void The_sums_of_the_budgets_are_bounded(long mebibytes)
+    {
+        const int Groups = 4, BudgetsPerGroup = 4;
+        var plan = MemoryPlan.For(mebibytes << 20);
+        var data = plan.RecordBytes + plan.IndexBytes;
+        var messages = plan.RequestBytes + plan.SmallResponseBytes + plan.LargeResponseBytes + plan.PeerQueueBytes
+            + plan.WatchQueueBytes + 2 * plan.TransactionResultBytes;
+        var all = data + messages + plan.HttpStreamBytes + Groups * BudgetsPerGroup * plan.GroupBytes;
+
+        Assert.InRange((double)data / plan.LimitBytes, 0, 0.55);
+        Assert.InRange((double)messages / plan.LimitBytes, 0, 0.8);
+        Assert.InRange((double)all / plan.LimitBytes, 0, 2.1);
+    }
+
     [Theory, InlineData(32, 32), InlineData(200, 128), InlineData(400, 400), InlineData(2000, 512)]
     public void A_raised_setting_is_kept_within_half_of_the_limit(long configured, long expected) =>
         Assert.Equal(expected, MemoryPlan.For(1L << 30, configured << 20).RecordBytes >> 20);

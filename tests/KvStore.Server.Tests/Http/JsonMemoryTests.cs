@@ -2,6 +2,7 @@ using System.Text;
 using Grpc.Core;
 using KvStore.Etcd.Json;
 using KvStore.Etcd.V3;
+using KvStore.Node;
 using KvStore.Server.Hosting;
 using KvStore.Server.Http;
 using KvStore.Server.Http.Json;
@@ -49,7 +50,7 @@ public sealed class JsonMemoryTests
     [Fact]
     public void Parsed_objects_are_reserved_and_refused_when_they_do_not_fit()
     {
-        var budget = new MemoryBudget(64 << 20, new(new(1)), new BootTimeSource());
+        var budget = new MemoryBudget(MemoryPlan.For(64 << 20), new(new(1)), new BootTimeSource());
         var (first, second) = (new CallMemory(budget, null), new CallMemory(budget, null));
         Parse(first, objects: 40_000);
         Assert.InRange(first.Request.Bytes * first.Request.Copies, 40_000 * ParsingMemory.ObjectBytes, 8 << 20);

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Node;
 using KvStore.Node.Memory;
 using KvStore.Node.Tests.Memory;
 using KvStore.Node.Time;
@@ -15,7 +16,8 @@ public sealed class ForwardedMessageStreamTests : ITimeSource
     public async Task A_large_response_is_relayed_only_if_its_copies_fit(double live, StatusCode? refusal)
     {
         var gauge = new DrivenGauge { LimitBytes = 512 << 20, Live = live, Garbage = 0.1 };
-        var budget = new MemoryBudget(gauge.LimitBytes, new MemoryPressure(new NodeId(1)) { Gauge = gauge }, this);
+        var budget = new MemoryBudget(
+            MemoryPlan.For(gauge.LimitBytes), new MemoryPressure(new NodeId(1)) { Gauge = gauge }, this);
         byte[] headerOf20MiB = [0, 0x01, 0x40, 0, 0];
         await using var stream =
             new ForwardedMessageStream(new MemoryStream(headerOf20MiB), new CallMemory(budget, http: null).Response);

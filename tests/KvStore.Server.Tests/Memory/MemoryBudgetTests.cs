@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Node;
 using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -20,7 +21,7 @@ public sealed class MemoryBudgetTests : ITimeSource
     private readonly MemoryBudget _budget;
     private readonly List<string> _aborted = [];
 
-    public MemoryBudgetTests() => _budget = new MemoryBudget(32 * Mebibyte, _pressure, this);
+    public MemoryBudgetTests() => _budget = new MemoryBudget(MemoryPlan.For(32 * Mebibyte), _pressure, this);
 
     public MonotonicTime Now { get; private set; } = new(1);
 
