@@ -23,6 +23,11 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
     /// <summary>The replication factor of data groups. It is 0 at cluster version 1.</summary>
     public int ReplicasPerGroup { get; init; }
 
+    /// <summary>
+    /// The greatest node id ever assigned, even if that node was removed. Releases before 0.6.0 report 0.
+    /// </summary>
+    public ulong LastNodeId { get; init; }
+
     /// <summary>The role of the cluster, or null if it has always been a primary.</summary>
     public KvClusterRole? Role { get; init; }
 
@@ -52,6 +57,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
                 StringComparer.Ordinal)])
     {
         ReplicasPerGroup = (int)map.ReplicasPerGroup,
+        LastNodeId = map.LastNodeId,
         Role = map.Role is { } role ? KvClusterRole.From(role) : null,
         Keyspaces = [.. map.Keyspaces.Select(KvKeyspaceInfo.From)],
         DroppedKeyspaces = [.. map.DroppedKeyspaces.Select(KvDroppedKeyspace.From)],

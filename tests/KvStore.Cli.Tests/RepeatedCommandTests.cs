@@ -85,8 +85,31 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
     [Fact]
     public async Task Local_add_resumes_with_the_node_of_an_interrupted_run()
     {
+        await _nodes[0].InitializeAsync();
+
+        var (run, state) = await RunLocalAddAsync(joiningNode: 1);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Equal((1, null), (state.Nodes.Count, state.JoiningNode));
+    }
+
+    [Fact]
+    public async Task Local_add_skips_the_id_of_a_removed_node()
+    {
+        await _nodes[0].InitializeAsync();
+        await using var client = Client.KvClient.Create([_nodes[0].Endpoint]);
+        await client.Cluster.RemoveNodeAsync(
+            await client.Cluster.AddNodeAsync(_nodes[1].Options.ClientAddress, _nodes[1].Options.PeerAddress));
+
+        var (run, _) = await RunLocalAddAsync(joiningNode: null);
+
+        Assert.Contains("node 3 ", run.Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs `local add` on the first node's cluster, with a server program that exits at once.</summary>
+    private async Task<(CliRun Run, LocalState State)> RunLocalAddAsync(int? joiningNode)
+    {
         var running = _nodes[0];
-        await running.InitializeAsync();
         var directory = Path.GetDirectoryName(running.Options.DataDirectory)!;
         var store = new LocalClusterDirectory(directory, directory);
         // The node runs in this process. kvctl recognizes a node's process by the configuration file in its arguments.
@@ -99,13 +122,12 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         {
             var node = new LocalNode(1, process.Id, running.Options.ClientAddress, running.Options.PeerAddress,
                 running.SpareAddress, store.ConfigFile(1), "log");
-            store.Write(new LocalState(LocalState.CurrentVersion, "t", 20_000, [node]) { JoiningNode = 1 });
+            // The base port lies below the ports that other tests reserve.
+            store.Write(new LocalState(LocalState.CurrentVersion, "t", 19_000, [node]) { JoiningNode = joiningNode });
 
             var run = await CliRun.OfAsync(["local", "add", "--directory", directory],
                 environment: new() { ["KVSTORE_SERVER"] = "/bin/false" });
-
-            Assert.True(run.ExitCode == 0, run.Error);
-            Assert.Equal((1, null), (store.Read()!.Nodes.Count, store.Read()!.JoiningNode));
+            return (run, store.Read()!);
         }
         finally
         {

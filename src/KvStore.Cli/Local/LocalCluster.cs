@@ -201,7 +201,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             return await ResumeAddAsync(state, joining, cancellationToken);
         await using var client = ClientOf(state);
         var map = await client.Cluster.MapAsync(cancellationToken);
-        var last = Math.Max(state.Nodes.Max(each => each.NodeId), (int)map.Nodes.Max(each => each.Id));
+        var last = Math.Max(state.Nodes.Max(each => each.NodeId),
+            (int)Math.Max(map.LastNodeId, map.Nodes.Max(each => each.Id)));
         var node = LocalRegions.Locate(
             NodeAt(last + 1, state.BasePort), region ?? state.Regions?.RegionOf(last + 1), state.Nodes);
         await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
@@ -363,7 +364,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var state = Existing();
         var node = state.Nodes.FirstOrDefault(n => n.NodeId == number)
             ?? throw new CommandException(ExitCode.NotFound,
-                $"there is no node {number}; the nodes are 1 to {state.Nodes.Count}");
+                $"there is no node {number}; the nodes are {string.Join(", ", state.Nodes.Select(n => n.NodeId))}");
         return (state, node);
     }
 

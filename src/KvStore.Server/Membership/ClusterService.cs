@@ -67,6 +67,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
+            LastNodeId = map.LastNode.Value,
             RequestBytesMax = (uint)RequestLimits.MessageBytesMax(options),
             Keyspaces = { map.Keyspaces.Where(each => !each.Id.IsIndex).Select(KeyspaceMessages.ToProto) },
             Role = map.Role is { } role ? StandbyService.Describe(role) : null,
