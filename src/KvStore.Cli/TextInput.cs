@@ -7,12 +7,13 @@ namespace KvStore.Cli;
 
 /// <summary>
 /// The reader of every text that kvctl takes from standard input. While the input is being read, it removes a byte
-/// order mark, converts UTF-16 and UTF-32 to UTF-8, and replaces each CR before the first LF with LF. Other bytes are
-/// returned unchecked, because scripts may contain binary keys and values. That includes every later CR, which is
-/// either data or white space at the end of a line.
+/// order mark, converts UTF-16 and UTF-32 to UTF-8, and replaces each unquoted CR before the first LF with LF. Other
+/// bytes are returned unchecked, because scripts may contain binary keys and values. That includes every other CR,
+/// which is either data or white space at the end of a line.
 /// </summary>
 internal sealed class TextInput(Stream input)
 {
+    private readonly QuoteTracker _quotes = new();
     private Stream? _content;
     private Encoding? _declared;
     private bool _followsCarriageReturn;
@@ -42,8 +43,10 @@ internal sealed class TextInput(Stream input)
         while (!_hasLineFeed && read < text.Length)
         {
             var next = text[read++];
-            if (next != '\n' || !_followsCarriageReturn) text[length++] = next == '\r' ? (byte)'\n' : next;
-            (_followsCarriageReturn, _hasLineFeed) = (next == '\r', next == '\n');
+            _quotes.Advance(next);
+            var isConverted = next == '\r' && !_quotes.IsInQuotes;
+            if (next != '\n' || !_followsCarriageReturn) text[length++] = isConverted ? (byte)'\n' : next;
+            (_followsCarriageReturn, _hasLineFeed) = (isConverted, next == '\n');
         }
         text[read..].CopyTo(text[length..]);
         return length + text.Length - read;

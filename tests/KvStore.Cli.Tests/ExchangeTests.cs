@@ -242,12 +242,13 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Theory]
-    [InlineData("txn")]
-    [InlineData("shell")]
-    public async Task A_carriage_return_in_a_quoted_value_is_data(string command)
+    [InlineData("txn", "\nput quoted 'a\r1'\n", "a\r1")]
+    [InlineData("shell", "put quoted 'b\r1'\n", "b\r1")]
+    [InlineData("shell", "# A lone \" or ' mark.\rput quoted it's\rput quoted \"c\\\"\r1\"\r", "c\"\r1")]
+    public async Task A_carriage_return_in_a_quoted_value_is_data(string command, string script, string value)
     {
-        await CliRun.OfBytesAsync([command], node.Endpoint, Encoding.UTF8.GetBytes($"\nput quoted '{command}\r1'\n"));
-        Assert.Equal($"{command}\r1\n", (await CliRun.OfAsync(["get", "quoted"], node.Endpoint)).Output);
+        await CliRun.OfBytesAsync([command], node.Endpoint, Encoding.UTF8.GetBytes(script));
+        Assert.Equal(value + "\n", (await CliRun.OfAsync(["get", "quoted"], node.Endpoint)).Output);
     }
 
     [Fact]
