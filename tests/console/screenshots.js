@@ -42,7 +42,7 @@ async function capture(state) {
     await page.goto(`${cluster.origin}/#/${view}`);
     await setTimeout(3000);
     for (const theme of ["light", "dark"]) {
-      await page.screenshot({ path: `${directory}/${name}-${state}-${theme}.png` });
+      await page.screenshot({ path: `${directory}/${name}-${state}-${theme}.png`, fullPage: true });
       await page.getByRole("button", { name: "Theme" }).click();
     }
   }
