@@ -1,5 +1,6 @@
 using KvStore.Client;
 using KvStore.Collections;
+using KvStore.Tests;
 using static KvStore.Testing.Tests.Member;
 
 namespace KvStore.Testing.Tests;
@@ -9,8 +10,10 @@ public sealed class CollectionFaultTests
 {
     private const int Members = 350, Writers = 4, WritesPerPhase = 12;
 
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestSize.Of(1, 8))];
+
     [Theory]
-    [InlineData(1)]
+    [MemberData(nameof(Seeds))]
     public async Task EveryIndexMatchesAScanAfterConcurrentWritesKillsAndABuild(int seed)
     {
         await using var cluster = await KvTestCluster.StartAsync(nodes: 3);
@@ -29,12 +32,13 @@ public sealed class CollectionFaultTests
         await Task.WhenAll(WriteAsync(), Assert.ThrowsAsync<OperationCanceledException>(
             () => Collection(client, ByEmail, stopping).BuildIndexesAsync()));
         await Assert.ThrowsAsync<KvPreconditionFailedException>(() => older.PutAsync(new(0, null)));
-        await Task.WhenAll([WriteAsync(), KillAsync("members/"),
+        await Task.WhenAll([WriteAsync(), KillAsync("members/", id: -1),
             .. newer.Take(2).Select(builder => Collection(builder, ByEmail, ByCity).BuildIndexesAsync())]);
-        await Task.WhenAll(WriteAsync(), KillAsync("members.catalog/"));
+        await Task.WhenAll(WriteAsync(), KillAsync("members.catalog/", id: -2));
 
         var members = Collection(client, ByEmail, ByCity);
         var all = await client.ScanAsync<Member>("members/").Select(entry => entry.Value).ToListAsync();
+        Assert.Equal(2, all.Count(member => member.Id < 0));
         Assert.Contains(all, member => member.City != "Oslo");
         Assert.Equal(all.Where(member => member.Email is not null).OrderBy(m => m.Email, StringComparer.Ordinal),
             await ReadAsync(members, ByEmail));
@@ -43,10 +47,15 @@ public sealed class CollectionFaultTests
 
         Task WriteAsync() => Task.WhenAll(newer.Select(writer => WriteRandomlyAsync(writer, new(random.Next()))));
 
-        async Task KillAsync(string key)
+        // Kills the leader between the reads and the commit of an insert, which must succeed nevertheless.
+        async Task KillAsync(string key, int id)
         {
             var leader = await cluster.LeaderOfAsync(key);
-            await leader.KillAsync();
+            await client.RunAsync(async tx =>
+            {
+                await Collection(client, ByEmail, ByCity).InsertAsync(tx, new(id, $"{id}"));
+                await leader.KillAsync();
+            });
             await leader.RestartAsync();
         }
     }
