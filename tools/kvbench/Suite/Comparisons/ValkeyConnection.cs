@@ -25,18 +25,22 @@ internal sealed class ValkeyConnection : IDisposable
 
     public async ValueTask GetAsync(string key)
     {
-        if (await SendAsync("GET", key) == "$-1") throw new BenchException($"The key {key} is missing in Valkey.");
+        await SendAsync(Encode("GET", key));
+        if (await ReadLineAsync() == "$-1") throw new BenchException($"The key {key} is missing in Valkey.");
         await ReadLineAsync();
     }
 
     /// <summary>
-    /// Returns when the primary and that many replicas have synced the write. The two commands are not pipelined,
-    /// because <c>WAITAOF</c> would then wait up to a second for the replicas' next report.
+    /// Returns when the primary and that many replicas have synced the write. A replica that is asked for its position
+    /// together with the write answers before it syncs, and reports again only after a second. <c>WAIT</c> receives
+    /// that early answer, so that <c>WAITAOF</c> asks after the sync.
     /// </summary>
     public async ValueTask PutAsync(string key, string value, int replicas = 1)
     {
-        await SendAsync("SET", key, value);
-        await SendAsync("WAITAOF", "1", $"{replicas}", SyncMillisecondsMax);
+        await SendAsync(Encode("SET", key, value) + Encode("WAIT", $"{replicas}", SyncMillisecondsMax)
+            + Encode("WAITAOF", "1", $"{replicas}", SyncMillisecondsMax));
+        // These lines are the results of SET and WAIT, and the length of the array that WAITAOF returns.
+        for (var line = 0; line < 3; line++) await ReadLineAsync();
         if (await ReadCountAsync() < 1 || await ReadCountAsync() < replicas)
             throw new BenchException($"Valkey did not sync a write within {SyncMillisecondsMax} ms.");
     }
@@ -47,18 +51,18 @@ internal sealed class ValkeyConnection : IDisposable
         _stream.Dispose();
     }
 
-    /// <returns>The first line of the response.</returns>
-    private async ValueTask<string> SendAsync(params string[] words)
-    {
-        await _stream.WriteAsync(Encoding.ASCII.GetBytes(
-            $"*{words.Length}\r\n{string.Concat(words.Select(word => $"${word.Length}\r\n{word}\r\n"))}"));
-        var line = await ReadLineAsync();
-        return line.StartsWith('-') ? throw new BenchException($"Valkey refused {words[0]}: {line[1..]}") : line;
-    }
+    private static string Encode(params string[] words) =>
+        $"*{words.Length}\r\n{string.Concat(words.Select(word => $"${word.Length}\r\n{word}\r\n"))}";
+
+    private ValueTask SendAsync(string commands) => _stream.WriteAsync(Encoding.ASCII.GetBytes(commands));
 
     private async ValueTask<int> ReadCountAsync() =>
         int.Parse((await ReadLineAsync())[1..], CultureInfo.InvariantCulture);
 
-    private async ValueTask<string> ReadLineAsync() =>
-        await _reader.ReadLineAsync() ?? throw new BenchException("Valkey closed the connection.");
+    private async ValueTask<string> ReadLineAsync() => await _reader.ReadLineAsync() switch
+    {
+        null => throw new BenchException("Valkey closed the connection."),
+        ['-', .. var error] => throw new BenchException($"Valkey refused a command: {error}"),
+        var line => line,
+    };
 }
