@@ -126,9 +126,11 @@ internal sealed class ClientApi : IDisposable
     {
         var authenticator = new EarlyAuthenticator(_access.Gate, _access.Callers, _etcd.Callers);
         web.Use(CallMemory.Attach(_budget, authenticator, RequestLimits.MessageBytesMax(_options)));
+        // The HTTP API matches its own routes, so its requests skip the web server's routing.
+        web.Use(new HttpApi(_options, Pipeline, _http).Intercept);
+        web.UseRouting();
         web.MapGrpcService(NativeServices);
         web.MapGrpcService(EtcdServices);
-        web.Use(new HttpApi(_options, Pipeline, _http).Intercept);
         _etcd.CreateGateway(EtcdServices, authenticator).MapTo(web, metrics, _access.Metrics);
         web.MapGrpcHealthChecksService().Add(_streams.Count);
     }
