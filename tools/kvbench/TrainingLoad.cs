@@ -1,6 +1,7 @@
 using KvStore.Bench.Data;
 using KvStore.Bench.Suite;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.HttpApi;
 using KvStore.Bench.Suite.Ycsb;
 using KvStore.Client;
 
@@ -10,13 +11,14 @@ namespace KvStore.Bench;
 internal static class TrainingLoad
 {
     public const string Usage = """
-        Loads JSON documents, gets and scans them, and then gets, lists and updates objects through the etcd API. It
-        measures nothing, and serves to record the native compiler's profile on a cluster without TLS.
+        Puts and gets keys through the HTTP API of all nodes. It then loads JSON documents, gets and scans them, and
+        gets, lists and updates objects through the etcd API. It measures nothing, and serves to record the native
+        compiler's profile on a cluster without TLS.
 
         kvbench train --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
 
           --gigabytes N          the size of the documents, which all lie in one range (default 0.15)
-          --seconds N            the duration of each of the five loads (default 5)
+          --seconds N            the duration of each of the six loads (default 5)
         """;
 
     private const int Callers = 64, Listers = 4, Objects = 10_000, ScanKeysMax = 1000;
@@ -29,6 +31,14 @@ internal static class TrainingLoad
             (new ClusterAccess(arguments), documents.CountOf(arguments.Real("gigabytes", 0.15, 0.001, 100)));
         var time = TimeSpan.FromSeconds(arguments.Real("seconds", 5, 0.1, 3600));
         arguments.RejectUnread("kvbench train --help");
+
+        using var http = new HttpStore();
+        Report("HTTP puts and gets", await LoadDriver.RunClosedAsync(async caller =>
+        {
+            var (endpoint, key) = (cluster.Endpoints[caller % cluster.Endpoints.Length], $"http/{caller}");
+            await http.PutAsync(endpoint, key, RandomValues.Create(100));
+            await http.GetAsync(endpoint, key);
+        }, Callers, End()));
 
         await using var client = await cluster.ConnectAsync();
         await documents.LoadAsync(client, Enumerable.Range(0, keys), CancellationToken.None);
