@@ -30,6 +30,12 @@ skip_part() {
   [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || { echo "Nothing may be skipped, because KVSTORE_REQUIRE_INTEROP is set." >&2; exit 1; }
 }
 
+# Short-lived processes spend much of their CPU time on profiling, on spinning, and on remapping the JIT compiler's pages.
+# The compiler server keeps the environment of the build that starts it, so call this before the first build.
+tune_runtime_for_tests() {
+  export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0
+}
+
 need_sdk() {
   command -v dotnet >/dev/null || { echo "The .NET 10 SDK is missing: dotnet is not on the PATH (https://dotnet.microsoft.com/download)." >&2; exit 1; }
   dotnet --version >/dev/null 2>&1 || { echo "The .NET 10 SDK is missing; installed are: $(dotnet --list-sdks | cut -d' ' -f1 | paste -sd' ')" >&2; exit 1; }
