@@ -13,7 +13,7 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
     {
         ["KUBERNETES_SERVICE_HOST"] = ApiServer.Host, ["KUBERNETES_SERVICE_PORT"] = ApiServer.Port,
         ["HOME"] = "/home/app",
-        // These matter only if the programs are not native.
+        // These variables matter only if the programs run on the .NET runtime instead of being compiled natively.
         ["DOTNET_ROOT"] = "/opt/dotnet", ["DOTNET_TieredPGO"] = "0",
         ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
     };
@@ -32,7 +32,9 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
         }
     }
 
-    /// <summary>A kubelet reads the secrets again at each start of a container.</summary>
+    /// <summary>
+    /// Builds the container's environment. Like a kubelet, it reads the secrets again at each start of the container.
+    /// </summary>
     public async Task ReadEnvironmentAsync(ApiServer api)
     {
         foreach (var pair in Instructions("ENV").SelectMany(line => line.Split(' ')).Where(pair => pair != ""))
@@ -48,7 +50,10 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
                 : Expand(variable.Text("value"));
     }
 
-    /// <summary>Each command replaces the previous one, so the shell's process becomes the container's.</summary>
+    /// <summary>
+    /// Returns the script that starts the container. Each command execs the next, so the shell's process becomes the
+    /// container's process.
+    /// </summary>
     public string Script(Dictionary<string, string> volumes, string log)
     {
         var mounts = container.Items("volumeMounts").Select(mount =>

@@ -1,6 +1,8 @@
 namespace KvStore.Chart;
 
-/// <summary>The cases beyond the manual's commands, which take too long for every run.</summary>
+/// <summary>
+/// Tests the cases that the manual's commands do not cover. They take too long to be part of every run.
+/// </summary>
 internal sealed class FailureScenario(ApiServer api, InstalledRelease release, Kubelet kubelet)
 {
     public async Task RunAsync()

@@ -83,7 +83,9 @@ internal sealed class PodVolumes(ApiServer api, string home)
         return directories;
     }
 
-    /// <summary>The secret may have changed since the directory was filled.</summary>
+    /// <summary>
+    /// Keeps a mounted directory in sync with its secret, which may have changed since the directory was filled.
+    /// </summary>
     private void Follow(string secret, string directory)
     {
         lock (_lock)

@@ -18,7 +18,8 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     public async Task A_new_cluster_goes_on_where_the_old_one_was()
     {
         await using var before = await old.ConnectAsync();
-        // The old counters exceed the margins and the clock, so only the backup can tell the new cluster about them.
+        // The old cluster's counters are higher than the new cluster could reach through its safety margins or its
+        // clock, so it can learn them only from the backup.
         await before.Cluster.StartAboveAsync(1UL << 60, 1UL << 40);
         var lease = await before.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await before.PutAsync("leased", "1", new KvWriteOptions { Lease = lease });

@@ -65,7 +65,7 @@ public sealed partial class NodeLayerTests
             isQualified: name.Groups["project"].Success)).Distinct();
 
     private static IEnumerable<string> PartsNamedBy(string[] path, bool isQualified) =>
-        // Without the project's name, the first word may be a member that has the name of a folder.
+        // In an unqualified name, the first word may be a member that happens to have the name of a folder.
         isQualified && Layers.Any(layer => layer.Contains(path[0]))
         || path.Skip(1).Any(word => PartsOfType[word].Contains(path[0]))
             ? [path[0]] : PartsOfType[path[0]].Where(IsRootFile);

@@ -7,7 +7,7 @@ public sealed class StyleTests
 {
     private const int LinesMax = 500;
     private const int ColumnsMax = 120;
-    // Without libc, this file has to use the runtime's own call.
+    // This file cannot call libc, so it has to sync through the .NET runtime.
     private const string ForWindows = "src/KvStore.Storage/FileSystem/ManagedFile.cs";
     // The one place where a test pauses between two checks of a condition.
     private const string Polling = "tests/KvStore.Server.Tests/EndToEnd/Patiently.cs";

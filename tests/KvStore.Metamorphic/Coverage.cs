@@ -1,8 +1,8 @@
 namespace KvStore.Metamorphic;
 
 /// <summary>
-/// Counts how often each command and disturbance took effect. Two runs also agree if a command always fails, so the
-/// summary names every one that never succeeded.
+/// Counts how often each command and disturbance took effect. The two runs would also agree if a command always failed,
+/// so the summary lists everything that never succeeded.
 /// </summary>
 internal sealed class Coverage
 {

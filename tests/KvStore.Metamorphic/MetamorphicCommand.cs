@@ -9,7 +9,10 @@ internal static class MetamorphicCommand
     private const int Passed = 0, Failed = 1, UsageError = 64;
     private const int PlantSeedsMax = 200;
 
-    /// <summary>The seeds that last revealed the planted bugs. The others are tried if one no longer does.</summary>
+    /// <summary>
+    /// For each planted bug, a seed that is known to detect it. The search tries that seed first, and falls back to
+    /// seeds 1 to <see cref="PlantSeedsMax"/> if it no longer detects the bug.
+    /// </summary>
     private static readonly Dictionary<string, ulong> KnownSeeds = new()
     {
         ["expiry-leaves-index-entries"] = 1, ["compaction-not-exported"] = 2, ["snapshot-holds-not-split"] = 6,

@@ -5,7 +5,9 @@ internal sealed record Outcome(string Command, string Arguments, string Result)
 {
     public bool IsError { get; init; }
 
-    /// <summary>The step needed history that a merge or a restore has dropped, so the runs may differ.</summary>
+    /// <summary>
+    /// Whether the step needed history that a merge or a restore has dropped. If so, the two runs may differ.
+    /// </summary>
     public bool IsExcused { get; init; }
 
     public override string ToString() => $"{Command}({Arguments}) => {Result}";

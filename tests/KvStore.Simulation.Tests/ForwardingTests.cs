@@ -6,7 +6,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Tests;
 
-/// <summary>One node forwards calls to another, whose replies the test gives.</summary>
+/// <summary>Tests call forwarding between two nodes. Each test supplies the replies of the target node.</summary>
 public sealed class ForwardingTests : IDisposable
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(20), Limit = TimeSpan.FromSeconds(10);

@@ -77,7 +77,9 @@ public sealed class CollectionFaultTests
         }
     }
 
-    /// <summary>Uses few ids and addresses, so that writers collide. The ids lie in all steps of the build.</summary>
+    /// <summary>
+    /// Uses few ids and addresses, so that writers collide. The ids are spread over all steps of the index build.
+    /// </summary>
     private static Member RandomMember(Random random) => new(random.Next(24) * 16,
         random.Next(5) == 0 ? null : $"{random.Next(24) * 16}", $"city{random.Next(3)}", random.Next(3));
 

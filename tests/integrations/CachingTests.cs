@@ -118,7 +118,8 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
     {
         await Cache.SetAsync("raced", [1], new() { SlidingExpiration = Hour });
         await node.Client.SetTimeToLiveAsync("cache/raced", 30 * Minute);
-        // The cache reads the clock between its read and its extension.
+        // The cache reads the clock between reading the entry and extending its TTL, so the clock injects a write
+        // there.
         var clock = new ClockWithAction(() => Cache.Set("raced", [2], Forever));
         var racing = new KvDistributedCache(node.Client, null, clock);
         Assert.Equal([1], await racing.GetAsync("raced"));

@@ -40,7 +40,8 @@ public sealed class LargeRecordTests : IDisposable
     public async Task They_survive_reclaim_a_replica_move_a_restart_and_a_restore()
     {
         using var reclaims = new ReclaimLog();
-        // etcd clients do not repeat a write after an election, and a busy machine cannot depose an only replica.
+        // With a single replica, a busy machine cannot cause an election. etcd clients would not retry a write after
+        // one.
         await using var cluster =
             await KvTestCluster.StartAsync(Options(nodes: 2, replicas: 1) with { LoggerFactory = reclaims });
         var map = await cluster.Client.Cluster.MapAsync();

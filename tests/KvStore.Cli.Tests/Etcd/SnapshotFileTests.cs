@@ -94,7 +94,8 @@ public sealed class SnapshotFileTests
             good.CopyTo(bytes, 0);
             for (var changes = random.Next(1, 4); changes > 0; changes--)
             {
-                // Headers and elements are at the start of a page, and small numbers are valid page ids.
+                // Corrupt the start of a page, where its header and elements are. Prefer small values, which are valid
+                // page ids.
                 var page = random.Next(bytes.Length / BoltWriter.PageBytes) * BoltWriter.PageBytes;
                 bytes[page + random.Next(16 << random.Next(9))] = (byte)random.Next(random.Next(2) == 0 ? 24 : 256);
             }

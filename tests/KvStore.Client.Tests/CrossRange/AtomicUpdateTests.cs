@@ -197,7 +197,7 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     public async Task A_body_that_reads_a_key_and_updates_it_takes_a_turn_after_a_conflict()
     {
         var turns = new TurnCalls();
-        // The stopped clock keeps the key contended.
+        // The manual clock never advances, so the client keeps treating the key as contended.
         await using var client = new KvClient([Node.Endpoint], new KvClientOptions { Timeout = Patiently.Limit },
             address => new InterceptedChannel(address, turns)) { HotKeys = new HotKeys(new ManualTimeProvider()) };
         await client.RunAsync(async tx =>

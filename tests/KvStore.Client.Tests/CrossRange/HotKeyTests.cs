@@ -9,8 +9,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// Transactions that take turns on the key "a". The queues' clock is stopped, so the key stays hot and no commit closes
-/// because of its age. The version of a key counts its commits.
+/// Transactions that take turns on the key "a". The clock of the client's hot-key queues is stopped, so the key stays
+/// hot and no shared commit is closed by a timeout. The version of a key counts its commits.
 /// </summary>
 public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
 {

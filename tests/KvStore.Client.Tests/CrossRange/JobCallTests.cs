@@ -70,7 +70,9 @@ public sealed class JobCallTests(SingleNode node) : CrossRangeTest(node)
         }
     }
 
-    /// <summary>Keeps the calls that a client makes once per second from depending on the machine's speed.</summary>
+    /// <summary>
+    /// A slowed clock, so that the number of a client's periodic calls does not depend on the machine's speed.
+    /// </summary>
     private sealed class SlowClock : TimeProvider
     {
         private const int Factor = 50;

@@ -115,7 +115,7 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
     {
         await using var client = Connect(version);
         var queue = new KvWorkQueue(client, "q");
-        // That release allocates an id and writes the job in two calls, so other jobs can arrive in between.
+        // Release 0.4.0 allocates an id and writes the job in two calls, so other jobs can arrive in between.
         var id = (await Client.IncrementAsync("queue/q/sequence")).Value;
         Assert.Equal($"{2:D20}", await queue.EnqueueAsync("new"));
         Assert.Equal($"{3:D20}", await queue.EnqueueDelayedAsync("delayed", Hour));

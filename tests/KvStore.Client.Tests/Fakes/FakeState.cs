@@ -48,7 +48,7 @@ internal sealed class FakeState
 
     public int SessionsOpened { get; private set; }
 
-    /// <summary>The highest value of the lowest awaited sequence number in any request.</summary>
+    /// <summary>The highest <c>LowestAwaited</c> sequence number that any request has carried.</summary>
     public ulong LowestAwaitedMax { get; private set; }
 
     public ulong LeaderOf(ulong group)

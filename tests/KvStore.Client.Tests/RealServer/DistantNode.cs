@@ -4,7 +4,9 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Changes how a real node's probes look to a client, and counts the client's calls to that node.</summary>
+/// <summary>
+/// Makes a real node appear distant to a client's latency probes, and counts the client's calls to that node.
+/// </summary>
 internal sealed class DistantNode : Interceptor
 {
     private static readonly AsyncLocal<TimeSpan> Travelled = new();
@@ -89,7 +91,9 @@ internal sealed class DistantNode : Interceptor
         }
     }
 
-    /// <summary>The client's clock. It jumps ahead by the round trip, but only for the caller of a probe.</summary>
+    /// <summary>
+    /// The client's clock. It jumps ahead by the simulated round-trip time, but only for the code that sent a probe.
+    /// </summary>
     internal sealed class TravelClock : TimeProvider
     {
         private long _stoppedAt = long.MaxValue;

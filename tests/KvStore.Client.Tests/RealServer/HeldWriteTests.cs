@@ -95,7 +95,9 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
         return Task.WhenAll(_calls).WaitAsync(Patiently.Limit);
     }
 
-    /// <summary>The machine's clock while <see cref="StoppedAt"/> is 0. Its timers always run.</summary>
+    /// <summary>
+    /// Follows the system clock while <see cref="StoppedAt"/> is 0, and is stopped otherwise. Its timers always run.
+    /// </summary>
     private sealed class StoppableClock : TimeProvider
     {
         public long StoppedAt { get; set; }

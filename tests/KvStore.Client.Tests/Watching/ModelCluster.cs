@@ -20,7 +20,7 @@ internal sealed class ModelCluster() : ChannelBase(Address)
     /// <summary>Supplies the range ids, and is also the map's revision.</summary>
     private ulong _lastId = 1;
 
-    /// <summary>Every write, in the order of its key's revisions.</summary>
+    /// <summary>Every write. The writes of each key are in revision order.</summary>
     public List<(char Key, ulong Revision)> History { get; } = [];
 
     /// <summary>For each key, the revision at which a watch without a start revision began.</summary>

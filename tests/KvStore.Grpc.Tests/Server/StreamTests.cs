@@ -80,7 +80,8 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         };
         await server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-        // If the last stream ends just after Kestrel has begun to stop, Kestrel notices that only with the next frame.
+        // The client sends pings, because if the last stream ends just after Kestrel has begun to stop, Kestrel notices
+        // that only when the next frame arrives.
         using var pinging = new SocketsHttpHandler
         {
             KeepAlivePingDelay = TimeSpan.FromSeconds(1), KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,

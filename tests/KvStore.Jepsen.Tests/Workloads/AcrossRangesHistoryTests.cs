@@ -6,7 +6,10 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Tests.Workloads;
 
-/// <summary>The checks of the workloads across ranges, run as <c>check</c> runs them on a saved history.</summary>
+/// <summary>
+/// Tests the checkers of the cross-range workloads. Each test writes a history to a file and runs the <c>check</c>
+/// command on that file.
+/// </summary>
 public sealed class AcrossRangesHistoryTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

@@ -33,7 +33,10 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
 
     public HashSet<string> KeyspacesAtQuota { get; } = [];
 
-    /// <summary>A restore writes the keys in another order, so their revisions no longer compare as before.</summary>
+    /// <summary>
+    /// Whether the run has passed the step at which the application switches to a restored cluster. A restore writes
+    /// the keys in another order, so from then on, sorting by revision would differ between the runs.
+    /// </summary>
     public bool HasChangedOver { get; private set; }
 
     /// <summary>Records that the marks before a step may be unreadable for the units of an interval.</summary>
@@ -49,8 +52,8 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
         mark.Step < _historyDroppedAt.GetValueOrDefault((mark.Keyspace, unit));
 
     /// <summary>
-    /// Replaces the restore in the undisturbed run. It releases the locks, leaderships, retention holds and alarms,
-    /// which a backup does not contain.
+    /// Takes the place of the restore in the undisturbed run. It releases the locks, leaderships, retention holds and
+    /// alarms, because a backup does not contain them.
     /// </summary>
     public async Task ChangeOverInPlaceAsync()
     {

@@ -72,7 +72,10 @@ internal static class EtcdCommands
             + step.Seen.Written(Keys.Etcd, put.Key.ToStringUtf8(), (ulong)response.Header.Revision);
     }
 
-    /// <summary>Replays the events since a mark. The answer to a progress request follows the last of them.</summary>
+    /// <summary>
+    /// Replays the events since a recorded point in history. The response to a progress request shows that the last of
+    /// them has arrived.
+    /// </summary>
     public static async Task<string> EtcdWatchAsync(Step step)
     {
         if (step.Mark(Keys.Etcd) is not { } mark) return Step.Skipped;

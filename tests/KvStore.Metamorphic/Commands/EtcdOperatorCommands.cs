@@ -36,7 +36,9 @@ internal static class EtcdOperatorCommands
         return await DescribeAsync(step.Client.Etcd);
     }
 
-    /// <summary>An alarm that is raised is disarmed first, so that most puts succeed.</summary>
+    /// <summary>
+    /// Raises or disarms an alarm. An alarm that is already raised is always disarmed, so that most puts succeed.
+    /// </summary>
     public static async Task<string> EtcdToggleAlarmAsync(Step step)
     {
         var etcd = step.Client.Etcd;

@@ -57,7 +57,7 @@ internal static class HistoryCommands
     public static async Task<string> CompactAsync(Step step)
     {
         if (step.Mark() is not { } mark) return Step.Skipped;
-        // A watch can resume only from a position that was not compacted, so it gets a bookmark first.
+        // A watch cannot resume from a compacted revision, so wait until each open watch has received a bookmark.
         if (step.Client.Watchers.Exists(watcher => watcher.Keyspace == mark.Keyspace))
             await step.Client.Time.PassAsync(2.5);
         foreach (var (unit, revision) in mark.Revisions)

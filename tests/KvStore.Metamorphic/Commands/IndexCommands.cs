@@ -27,7 +27,7 @@ internal static class IndexCommands
         var duplicate = index.FindDuplicate(await keyspace.ReadRecordsAsync(prefix));
         if (await ExpectAsync(duplicate, keyspace.Indexes.CreateAsync(index.On(prefix))))
             return await AuditAsync(keyspace, index.On(prefix));
-        // A restore would repeat the failed build, possibly after the duplicate has gone.
+        // Drop the failed index. A restore would otherwise build it again, possibly after the duplicate has gone.
         await keyspace.Indexes.DropAsync(prefix, index.Name);
         return "duplicate";
     }
@@ -127,7 +127,10 @@ internal static class IndexCommands
         return (keyspace, index);
     }
 
-    /// <summary>Requires a unique violation exactly if the model has a duplicate. Returns false after one.</summary>
+    /// <summary>
+    /// Checks that the call fails with a unique violation if and only if the model has a duplicate. Returns whether the
+    /// call succeeded.
+    /// </summary>
     private static async Task<bool> ExpectAsync(string? duplicate, Task call)
     {
         try

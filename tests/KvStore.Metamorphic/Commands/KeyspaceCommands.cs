@@ -29,8 +29,9 @@ internal static class KeyspaceCommands
     }
 
     /// <summary>
-    /// A quota is exact only for one range. A keyspace that can be split therefore gets one that permits either no
-    /// growth or all of it. A quota that is in force is lifted first, so that most writes succeed.
+    /// Sets or lifts a quota. Quotas are exact only within one range, so a keyspace that can be split gets a quota that
+    /// either refuses all growth or is never reached. If a quota is in force, the step lifts it instead of setting
+    /// another, so that most writes succeed.
     /// </summary>
     public static async Task<string> SetQuotaAsync(Step step)
     {
@@ -52,7 +53,10 @@ internal static class KeyspaceCommands
         (await step.Sdk.Keyspaces.ListAsync()).Where(status => Keys.Keyspaces.Contains(status.Keyspace.Name))
         .Select(status => Describe(status.Keyspace)).Order(StringComparer.Ordinal));
 
-    /// <summary>Ends each round, so that a difference is found even if no step has asked for it.</summary>
+    /// <summary>
+    /// Reads the whole state at the end of each round, so that a difference between the runs is found even if no step
+    /// has read the affected keys.
+    /// </summary>
     public static async Task<string> ReadEverythingAsync(Step step)
     {
         List<string> results = [];

@@ -27,7 +27,10 @@ internal static class LeaseCommands
     public static async Task<string> RevokeLeaseAsync(Step step) => step.Recent(step.Client.Leases) is { } index
         ? await RevokeAsync(step, step.Client.Leases[index]) : Step.Skipped;
 
-    /// <summary>This also reaches the leases that a restore has granted.</summary>
+    /// <summary>
+    /// Revokes the lease of the first key that has one. Finding the lease through a key also covers the leases that a
+    /// restore has granted.
+    /// </summary>
     public static async Task<string> RevokeLeaseOfKeyAsync(Step step)
     {
         var entries = await step.Sdk.ScanAsync(KvRange.All).ToListAsync();

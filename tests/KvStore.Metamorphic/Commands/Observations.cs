@@ -38,7 +38,10 @@ internal sealed class Observations(TestClient client, int step)
     public string Current(string keyspace, IEnumerable<KvEntry> entries) =>
         List(entries.Select(entry => Current(keyspace, entry)));
 
-    /// <summary>An earlier entry. It gets no new labels, because the other run may lack that history.</summary>
+    /// <summary>
+    /// Describes an earlier version of an entry. This assigns no new labels to its numbers, because the other run may
+    /// no longer have that history.
+    /// </summary>
     public string Past(string keyspace, KvEntry? entry) => entry is { } found
         ? Describe(keyspace, found, Find) + (found.TimeToLive is null ? "" : " with TTL") : "none";
 

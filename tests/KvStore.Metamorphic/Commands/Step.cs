@@ -116,7 +116,10 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
 
     public TimeSpan KeyTtl() => OneOf(Schedule.ThisRound, Schedule.NextRound, Schedule.AfterTheRun);
 
-    /// <summary>A restore may give a lease its full TTL again, so no lease expires in the next round.</summary>
+    /// <summary>
+    /// Draws a TTL that expires in this round or after the run. It never expires in the next round, because a restore
+    /// may give a lease its full TTL again.
+    /// </summary>
     public TimeSpan LeaseTtl() => OneOf(Schedule.ThisRound, Schedule.AfterTheRun);
 
     public T Record<T>(T argument)

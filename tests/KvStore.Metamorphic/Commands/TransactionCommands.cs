@@ -41,8 +41,8 @@ internal static class TransactionCommands
     }
 
     /// <summary>
-    /// Returns the unit that all keys must share, or null if they may differ. They must share one at a quota, because a
-    /// delete frees space only in its own range.
+    /// Returns the key prefix that all keys of a transaction must share, or null if they may differ. In a keyspace that
+    /// has reached its quota they must share one, because a delete frees space only in its own range.
     /// </summary>
     public static string? SharedUnit(Step step, IKvKeyspace keyspace) =>
         step.Client.KeyspacesAtQuota.Contains(keyspace.Name) || step.Chance(25) ? step.Unit() : null;

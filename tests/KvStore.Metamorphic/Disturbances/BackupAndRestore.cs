@@ -52,8 +52,8 @@ internal sealed class BackupAndRestore(TestCluster cluster)
         }
         await cluster.ReplaceAsync();
         await (disturbStandby is null ? RestoreAsync() : FollowAndPromoteAsync(disturbStandby));
-        // A restart makes the backup retry, an early backup may be empty, and a promotion builds the indexes. Any other
-        // warning reports a loss.
+        // Three warnings are harmless: a retry after a restart, an empty early backup, and the index builds of a
+        // promotion. Any other warning reports data loss.
         if (_warnings.Find(warning => !Harmless.Any(warning.Contains)) is { } loss)
             throw new ViolationException($"the backup warned: {loss}");
         return _log is null ? "FullBackup" : disturbStandby is null ? "ContinuousBackup" : "Standby";

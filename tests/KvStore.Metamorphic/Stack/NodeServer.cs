@@ -38,7 +38,9 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
         Invoker = _handlers.For(new DefaultHttpContext { RequestAborted = Stopped }, token: null);
     }
 
-    /// <summary>Takes the methods of <see cref="Wire.Raw"/>.</summary>
+    /// <summary>
+    /// Calls the services. Its methods must be the byte-array forms that <see cref="Wire.Raw"/> returns.
+    /// </summary>
     public CallInvoker Invoker { get; }
 
     public CancellationToken Stopped { get; }

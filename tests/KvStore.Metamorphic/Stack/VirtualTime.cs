@@ -36,10 +36,14 @@ internal sealed class VirtualTime(VirtualCluster world) : TimeProvider
     /// <summary>Waits for the effects that follow an acknowledgement, such as the events of a watch.</summary>
     public Task SettleAsync() => PassAsync(0.2);
 
-    /// <summary>The node's clocks jump over most of the idle time, because its timers would cost CPU time.</summary>
+    /// <summary>
+    /// Advances to the end of the round. The node's clocks jump over most of the idle time, because running its timers
+    /// through that time would cost CPU time.
+    /// </summary>
     public async Task FinishRoundAsync()
     {
-        // The TTLs of a transaction across groups start when its parts are applied, which must precede the jump.
+        // The TTLs of a cross-group transaction start when its parts are applied, so wait for that before the clock
+        // jumps.
         await SettleAsync();
         var used = TimeSpan.FromTicks(Elapsed.Ticks % Schedule.RoundLength.Ticks);
         if (used > Schedule.BusyMax)

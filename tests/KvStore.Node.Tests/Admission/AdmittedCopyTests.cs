@@ -4,10 +4,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Tests.Admission;
 
-/// <summary>Copies slow down beside slow client writes, but they finish.</summary>
+/// <summary>Background data copies are throttled while client writes are slow, but they still finish.</summary>
 public sealed class AdmittedCopyTests : IDisposable
 {
-    /// <summary>The data has 16 MiB, which takes 0.73 s at the lowest rate.</summary>
+    /// <summary>The data is 16 MiB in total, which takes 0.73 s to copy at the lowest rate.</summary>
     private const int Keys = 128, ValueBytes = 128 << 10;
 
     private readonly MovingCluster _cluster = new(seed: 1);

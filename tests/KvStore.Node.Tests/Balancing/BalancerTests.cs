@@ -155,7 +155,9 @@ public sealed class BalancerTests
 
     private static string Summary(VirtualCluster world) => Latest(world)?.Plan.Summary ?? "no plan";
 
-    /// <summary>Writes keys of one range. A batch that meets a hand-off is dropped.</summary>
+    /// <summary>
+    /// Writes the keys that lie in the first key's range. A batch that a range move rejects is not retried.
+    /// </summary>
     private static void Write(VirtualCluster world, IEnumerable<string> keys)
     {
         var range = world.RangeOf(keys.First());

@@ -7,7 +7,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Tests.Balancing;
 
-/// <summary>Two groups, one range of records in the first, and one index on them.</summary>
+/// <summary>Each test has two groups. The first holds one range of records, and these records have one index.</summary>
 public sealed class IndexMovesTests
 {
     private const long Large = IndexMoves.TiedBytesMax + 1;

@@ -61,7 +61,8 @@ public sealed class BatchingTests : IDisposable
         Propose("v", VirtualBatch.Put("v", "1"));
         World.RunUntil(() => _responses.Sent.Sum() == 4, MovingCluster.Enough);
 
-        // The puts that were applied before the increment, its own result, and the puts after it.
+        // The three responses hold the results of the puts before the increment, of the increment, and of the later
+        // puts.
         Assert.Equal([1, 1, 2], _responses.Sent.Order());
     }
 

@@ -109,7 +109,7 @@ public class JoinTests
     }
 
     /// <summary>
-    /// The replacement may be the only node that can deliver the cluster map that records the replacement.
+    /// After a node is replaced, the new node may be the only one that can deliver the cluster map that records this.
     /// </summary>
     [Fact]
     public void A_node_that_was_away_takes_who_has_got_a_place_meanwhile_and_never_the_earlier_directory()

@@ -37,7 +37,7 @@ public class MemberTests
         for (var i = 0; i < 20; i++) Assert.Equal($"{i}", cluster.Get($"k{i}"));
     }
 
-    /// <summary>A node of an earlier release would stop at the first change of the map.</summary>
+    /// <summary>A node of an earlier release would stop as soon as the cluster map changed.</summary>
     [Fact]
     public void The_map_does_not_change_while_a_node_of_an_earlier_release_is_in_the_cluster()
     {

@@ -3,7 +3,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>A disruption budget relies on this: while all nodes are ready, every group can spare any of them.</summary>
+/// <summary>
+/// A Kubernetes disruption budget relies on this property: while all nodes are ready, every group keeps its quorum if
+/// any one node stops.
+/// </summary>
 public class ReadinessTests
 {
     private static readonly GroupId Group = new(1);

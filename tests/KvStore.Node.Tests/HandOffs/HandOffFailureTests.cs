@@ -16,7 +16,9 @@ public sealed class HandOffFailureTests
         return steps;
     }
 
-    /// <summary>The first node leads the source, the second the target and the third the meta group.</summary>
+    /// <summary>
+    /// The first node leads the source group, the second the target group, and the third the meta group.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Steps))]
     public void Each_increment_counts_once_when_a_leader_dies_at_a_step(string step, int victim)

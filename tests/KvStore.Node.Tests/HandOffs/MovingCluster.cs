@@ -60,7 +60,9 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         return World.Map.FindHandOff(handOff.Id)!.Phase;
     }
 
-    /// <summary>Keeps the steps that match from reaching other nodes, until <see cref="DropNothing"/>.</summary>
+    /// <summary>
+    /// Drops the matching group commands on their way to other nodes, until <see cref="DropNothing"/> is called.
+    /// </summary>
     public void Drop(Func<GroupCommand, bool> matches) => World.Network.Sent = (_, _, frame) =>
     {
         foreach (var call in frame.Calls.Where(call => call.Command is { } step && matches(step)).ToList())
@@ -79,7 +81,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         }
     }
 
-    /// <summary>Begins a hand-off and stops it after Close. The first node leads the source.</summary>
+    /// <summary>Begins a hand-off, and blocks it after its Close step. The first node leads the source group.</summary>
     public HandOff BeginAndClose(string key, string splitKey = "")
     {
         Lead(OtherGroup(key), 1);

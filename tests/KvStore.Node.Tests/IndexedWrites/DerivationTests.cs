@@ -8,7 +8,7 @@ using static KvStore.Node.Tests.IndexedWrites.Accounts;
 
 namespace KvStore.Node.Tests.IndexedWrites;
 
-/// <summary>Entries are stored, so the expected bytes of these tests must never change.</summary>
+/// <summary>Index entries are persisted, so the expected bytes of these tests must never change.</summary>
 public sealed class DerivationTests
 {
     private static byte[]? Encode(IndexFieldType type, string json) =>

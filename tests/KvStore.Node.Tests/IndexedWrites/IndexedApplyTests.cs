@@ -9,7 +9,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.IndexedWrites;
 
-/// <summary>One state machine whose records exist before its index does.</summary>
+/// <summary>Tests one state machine whose records are written before their index is created.</summary>
 public sealed class IndexedApplyTests : IDisposable
 {
     private const ulong IndexId = KeyspaceId.IndexBit | 9, IndexRange = 8;

@@ -15,7 +15,9 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.IndexedWrites;
 
-/// <summary>Writes behave alike whether their entries lie in the group of the records or in other groups.</summary>
+/// <summary>
+/// Writes behave the same whether their index entries are in the same group as the records or in other groups.
+/// </summary>
 public sealed class IndexedWriteTests
 {
     private static Command Transact(params TransactionOperation[] operations) => Txn.Command(Txn.Of(operations));
@@ -185,7 +187,7 @@ public sealed class IndexedWriteTests
         var refused = ErrorOf(cluster.Send(Transact(Txn.DeleteInterval("acct/", "acct0"))));
         Assert.Equal((NodeErrorReason.MemoryFull, true), (refused.Reason, refused.NeedsSmallerRequest));
 
-        // The leader divides its own deletions too.
+        // The leader also splits the deletions that it proposes itself, such as those for a revoked lease.
         cluster.Call(cluster.OtherGroup("acct/"), new() { RevokeLease = new() { Lease = lease } });
         cluster.World.RunUntil(() => cluster.Machine(cluster.Records.Group).Leases.Count == 0, MovingCluster.Enough);
         Assert.Empty(cluster.AssertExact());

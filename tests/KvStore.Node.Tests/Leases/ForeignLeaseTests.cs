@@ -115,7 +115,7 @@ public sealed class ForeignLeaseTests : IDisposable
                 .Single().Flag);
         Assert.Equal(CommandStatus.LeaseNotFound,
             _user.Apply(new GroupCommand { RevokeLease = new RevokeLease { Lease = lease.Value } }).Single().Status);
-        // The owner releases no group while the lease is alive.
+        // While the lease is alive, its owner refuses to release a group that has keys attached to it.
         Assert.False(Release(lease).Flag);
         _user.Time = 1_000_000 * Second;
         Advance(_user);

@@ -109,7 +109,9 @@ public sealed class LockCommandTests : IDisposable
         Assert.Equal(2, _group.Apply(Fenced("a", (ulong)Acquire("a", second).Number)).Number);
     }
 
-    /// <summary>The logs of earlier releases may hold such a fence.</summary>
+    /// <summary>
+    /// The logs of earlier releases may contain a fence with two lock names, of which the first is not valid UTF-8.
+    /// </summary>
     [Fact]
     public void A_logged_fence_counts_by_its_last_name_though_an_earlier_one_is_no_text()
     {

@@ -5,7 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Memory;
 
-/// <summary>A follower with the smallest memory limit returns to peers that have no limit.</summary>
+/// <summary>
+/// A follower with the smallest memory limit restarts and catches up with peers that have no memory limit.
+/// </summary>
 public sealed class CatchUpMemoryTests
 {
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(90);

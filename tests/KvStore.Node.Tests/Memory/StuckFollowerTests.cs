@@ -4,7 +4,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Memory;
 
-/// <summary>No deletion reaches a follower that lacks the memory to catch up, so its shortage may never end.</summary>
+/// <summary>
+/// A follower that lacks the memory to catch up receives no deletions either, so it may never free any memory.
+/// </summary>
 public sealed class StuckFollowerTests
 {
     [Theory, InlineData(false), InlineData(true)]

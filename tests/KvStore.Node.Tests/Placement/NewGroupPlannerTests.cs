@@ -7,7 +7,9 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Placement;
 
-/// <summary>When groups are added, where their replicas go, and what that does to the budgets of a node.</summary>
+/// <summary>
+/// Tests when groups are added, where their replicas are placed, and how they affect the budgets of a node.
+/// </summary>
 public sealed class NewGroupPlannerTests
 {
     [Theory, InlineData(3, 4), InlineData(4, 5), InlineData(5, 6), InlineData(6, 8), InlineData(12, 16)]

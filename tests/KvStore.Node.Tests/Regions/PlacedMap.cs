@@ -44,7 +44,9 @@ internal sealed class PlacedMap
     public string? Drain(ulong node) =>
         Request(new() { SetNodeState = new() { NodeId = node, State = (uint)NodeState.Draining } });
 
-    /// <summary>Returns the refusal, or applies the change with all that follows from it.</summary>
+    /// <summary>
+    /// Applies a change and all the changes that follow from it. Returns the reason if the change is refused.
+    /// </summary>
     public string? Request(ChangeClusterMap change)
     {
         if ((PolicyRules.Refusal(Map, change) ?? ClusterMapChanges.Apply(Map, change).Refusal?.Message)

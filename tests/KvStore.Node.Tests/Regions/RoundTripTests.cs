@@ -3,7 +3,7 @@ using static KvStore.Node.Tests.Regions.DistantCluster;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>The measurement of round trips, and the limits that follow it.</summary>
+/// <summary>Tests how nodes measure round-trip times, and the limits that are derived from them.</summary>
 public sealed class RoundTripTests
 {
     private static readonly TimeSpan LocalMax = TimeSpan.FromMilliseconds(3);

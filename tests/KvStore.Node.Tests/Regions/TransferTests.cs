@@ -94,7 +94,7 @@ public sealed class TransferTests(ITestOutputHelper output)
         using var cluster = new DistantCluster();
         var (world, group) = (cluster.World, cluster.GroupOf("a"));
         world.Run(cluster.PutAsync("a", new string('v', ChunkBytes)));
-        // The session keeps the result, and with it the value.
+        // The session stores the transaction's result, which contains the large value.
         var read = Txn.Command(Txn.Of(Txn.Get("a"), Txn.Put("a", "1")));
         read.Sequence = 1;
         var session = world.OpenSession(group);

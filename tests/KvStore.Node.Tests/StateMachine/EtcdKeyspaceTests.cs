@@ -11,7 +11,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>The revisions, the compaction and the leases of an etcd keyspace, in apply.</summary>
+/// <summary>Tests how the state machine handles the revisions, compaction and leases of an etcd keyspace.</summary>
 public sealed class EtcdKeyspaceTests : IDisposable
 {
     private const ulong Second = 1_000_000, Etcd = 2;

@@ -47,7 +47,8 @@ internal sealed class GroupHarness : IDisposable
     public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Incarnation)!;
 
     /// <summary>
-    /// Creates a group with range 7, which is [a, m) of the default keyspace at epoch 3, and one session of 1000 µs.
+    /// Creates a group with range 7, which is [a, m) of the default keyspace at epoch 3, and one session with a TTL of
+    /// 1000 µs.
     /// </summary>
     public static GroupHarness WithRange(out SessionId session)
     {

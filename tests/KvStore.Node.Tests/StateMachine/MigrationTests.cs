@@ -7,7 +7,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>The steps of a migration from etcd, in apply.</summary>
+/// <summary>Tests how the state machine applies the steps of a migration from etcd.</summary>
 public sealed class MigrationTests : IDisposable
 {
     private const ulong Second = 1_000_000, Etcd = 2, NegativeLease = ulong.MaxValue - 4;
@@ -20,7 +20,10 @@ public sealed class MigrationTests : IDisposable
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>Loaders with different batch sizes repeat and overtake each other, as after a kill.</summary>
+    /// <summary>
+    /// Loaders with different batch sizes resend and overtake each other's batches, as they do when a migration is
+    /// killed and restarted.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

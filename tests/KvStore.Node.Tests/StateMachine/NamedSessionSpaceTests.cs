@@ -10,7 +10,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>Neither large results nor splits fill the space of idempotency keys.</summary>
+/// <summary>Neither large results nor range splits exhaust the space that is reserved for idempotency keys.</summary>
 public sealed class NamedSessionSpaceTests
 {
     private const ulong SpaceBytes = 100_000;

@@ -25,7 +25,9 @@ public sealed class ProtoMirrorTests
         ["NonIntegerValue"] = "NonIntegerValue",
     };
 
-    /// <summary>The logged fields that validation refuses in a client's request.</summary>
+    /// <summary>
+    /// The fields that only nodes may set in a logged command. Validation refuses them in a client's request.
+    /// </summary>
     private static readonly (string, string)[] SetByNodes =
         [("Transaction", "index_repair"), ("TransactionPut", "version"), ("Compare", "expired")];
 

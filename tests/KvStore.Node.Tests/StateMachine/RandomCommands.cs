@@ -3,7 +3,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>Random but valid protobuf messages of the command kinds, by seed.</summary>
+/// <summary>Generates random but valid protobuf messages for each kind of command from a seed.</summary>
 internal sealed class RandomCommands(int seed)
 {
     public Random Random { get; } = new(seed);

@@ -6,7 +6,7 @@ using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.Transactions;
 
-/// <summary>Puts of transactions that add to the stored integer.</summary>
+/// <summary>Tests transactional puts that increment the stored integer.</summary>
 public sealed class IncrementingPutTests
 {
     [Fact]

@@ -26,7 +26,9 @@ internal sealed class TransactionCluster : MovingCluster
         SpreadLeaders();
     }
 
-    /// <summary>Keys of different groups, in order of group id. The node at the same position leads each.</summary>
+    /// <summary>
+    /// Keys of different groups, in order of group id. The i-th node leads the group of the i-th key.
+    /// </summary>
     public IReadOnlyList<string> Keys { get; }
 
     public string A => Keys[0];

@@ -6,7 +6,9 @@ using static KvStore.Server.Tests.Access.UserCluster;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>The groups of this cluster are on two different nodes, so the parts of a transaction are too.</summary>
+/// <summary>
+/// The groups of this cluster are on two different nodes, so a cross-range transaction involves both nodes.
+/// </summary>
 public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Fact]

@@ -56,7 +56,7 @@ public sealed class BulkLoadTests : IAsyncLifetime
             var isCharged = limit.Debt > ValueBytes / 2;
             limit.BytesPerSecond = 0;
             await transfer;
-            // Reset the debt for the next transfer. Any charge does that while no limit is set.
+            // Reset the debt for the next transfer. While no limit is set, any call of Charge resets it.
             limit.Charge(this, 0, default);
             return isCharged;
         }

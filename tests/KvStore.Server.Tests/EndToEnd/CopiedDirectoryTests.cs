@@ -74,8 +74,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The two sides of the partition {1, 3} | {2, clone} run one after the other. Neither can tell that from a cut
-    /// network.
+    /// The two sides of the partition {1, 3} | {2, clone} run one after the other. To each side, this looks the same as
+    /// a network partition.
     /// </summary>
     [Fact]
     public async Task A_partition_between_a_node_and_its_clone_loses_no_acknowledged_write()
@@ -89,7 +89,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await AwaitRunAsync(_nodes[1], of: 3, run: 2);
         await using (var refused = await LaunchAsync(clone.Options)) await refused.Ended.WaitAsync(Patiently.Limit);
         foreach (var each in _nodes) await each.CrashAsync();
-        // Node 2 forgets what it has seen of node 3, so only the clone's own record of its refusal stops it.
+        // Node 2 loses its record of node 3's starts. Only the clone's own record of having been refused now stops it.
         File.Delete(Path.Combine(_nodes[1].Options.DataDirectory, "PEER-RUNS"));
 
         List<string> acknowledged = ["key"];

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>The SDK's deletion of an interval, wherever it begins and ends.</summary>
+/// <summary>Tests the SDK's deletion of key intervals with various start and end keys.</summary>
 public sealed class DeleteIntervalTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private static readonly string[] Keys = ["a", "a/", "a/1", "a/2", "b", "h/1", "h/2", "h0", "u", "u/1", "z"];

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Programs behave the same before and after a split, wherever the cluster may cut their keys.</summary>
+/// <summary>
+/// Applications behave the same before and after a range split, wherever the split divides their keys.
+/// </summary>
 public abstract class DivisibleKeysTests(SingleNode node)
 {
     private static readonly KvScanOptions OneSnapshot = new() { Isolation = KvScanIsolation.Snapshot, PageSize = 1 };
@@ -28,7 +30,7 @@ public abstract class DivisibleKeysTests(SingleNode node)
         for (var round = 1; round <= 2; round++)
         {
             var value = $"round {round}";
-            // Concurrent calls share a batch, in which only some transactions leave the range.
+            // Concurrent calls share a batch, in which only some transactions span more than one range.
             await Task.WhenAll(Enumerable.Range(0, 8).Select(i => client.Transaction()
                 .Then(KvOperation.Put($"{prefix}1/{i}", value), KvOperation.Put($"{prefix}{i + 2}/b", value))
                 .CommitAsync().AsTask()));

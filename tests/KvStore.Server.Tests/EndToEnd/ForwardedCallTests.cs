@@ -20,7 +20,7 @@ public sealed class ForwardedCallTests
         await client.Cluster.UpgradeAsync();
         using GrpcChannel first = GrpcChannel.ForAddress(nodes.Endpoints[0]),
             second = GrpcChannel.ForAddress(nodes.Endpoints[1]);
-        // The migration calls come first, because their replies are empty only while the keyspace is.
+        // The migration calls come first, because their replies are empty only while the keyspace is empty.
         var methods = new[] { typeof(Kv), typeof(KvStore.Etcd.V3.KV) }.SelectMany(type => type.Assembly.GetTypes())
             .Select(type => type.GetProperty("Descriptor"))
             .Where(each => each?.PropertyType == typeof(ServiceDescriptor))

@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Kv.TakeTurn at each node of a cluster, of which only one leads the key's group.</summary>
+/// <summary>Calls Kv.TakeTurn at each node of a cluster. Only one of the nodes leads the key's group.</summary>
 public sealed class ForwardedTurnTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>What clients with an old map see of keyspaces that another client creates and drops.</summary>
+/// <summary>Tests how clients with a stale cluster map see keyspaces that another client creates and drops.</summary>
 public sealed class KeyspaceTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

@@ -7,7 +7,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>The command that stores many keys, through the SDK and through gRPC.</summary>
+/// <summary>Tests the bulk load command through the SDK and through gRPC.</summary>
 public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private readonly GrpcChannel _channel = GrpcChannel.ForAddress(node.Endpoint);

@@ -40,7 +40,7 @@ public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<Si
     [GeneratedRegex("^# HELP (?<name>\\S+) (?<help>.*)\n# TYPE \\S+ (?<type>.*)$", RegexOptions.Multiline)]
     private static partial Regex Told();
 
-    // A histogram's series have names of their own.
+    // The series of a histogram add _bucket, _count or _sum to the metric's name.
     [GeneratedRegex("\\bkvstore_[a-z_]+?(?=(_bucket|_count|_sum)?\\b)")]
     private static partial Regex Named();
 }

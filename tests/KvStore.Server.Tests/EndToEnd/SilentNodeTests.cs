@@ -7,7 +7,7 @@ using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>A node that forwards requests does not depend on the first node that it tries.</summary>
+/// <summary>A node that forwards requests tries another node if the first one is unresponsive.</summary>
 public sealed class SilentNodeTests
 {
     private static CallOptions Patient => new(deadline: DateTime.UtcNow + Patiently.Limit);

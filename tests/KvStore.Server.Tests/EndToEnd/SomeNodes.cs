@@ -35,7 +35,7 @@ public sealed class SomeNodes : IAsyncDisposable
         for (var i = 0; i < founders.Length; i++) nodes._homes[i].Options = nodes._homes[i].Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = replicas,
-            // Tests rely on the first placement, to which balancing would add groups while they run.
+            // Tests rely on the initial placement, and balancing would add groups while they run.
             BalanceNewCluster = false,
             // A background pass could repair a corrupt file before a test has verified it.
             ScrubIntervalSeconds = 0,

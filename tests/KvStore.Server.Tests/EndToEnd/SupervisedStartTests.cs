@@ -64,7 +64,7 @@ public sealed class SupervisedStartTests : IAsyncLifetime
         foreach (var volume in (string[])["", "/groups"])
         {
             var folder = Directory.CreateDirectory($"{_node.Options.DataDirectory}{volume}/lost+found");
-            // Not even root can open a dangling link.
+            // Opening a dangling link fails even for root, so this simulates an unreadable file.
             File.CreateSymbolicLink($"{folder.FullName}/#12", "missing");
         }
         await using var server = await SingleNode.StartAsync(_node.Options, FileSystems.ForThisPlatform());

@@ -3,7 +3,7 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Transactions from the SDK to the disk and back, by both transports.</summary>
+/// <summary>End-to-end tests of transactions through the SDK and a real node, over both transports.</summary>
 public sealed class TransactionTests(SingleNode node) : IClassFixture<SingleNode>
 {
     public static TheoryData<KvTransport> Transports => [KvTransport.Session, KvTransport.Unary];

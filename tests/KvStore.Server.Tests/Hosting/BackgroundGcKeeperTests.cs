@@ -15,7 +15,9 @@ public sealed class BackgroundGcKeeperTests
         Assert.Equal(99, (int?)properties["System.GC.HighMemoryPercent"]);
     }
 
-    /// <summary>The mode is Batch if background collection is turned off. Each request would then block.</summary>
+    /// <summary>
+    /// The latency mode is Batch if background garbage collection is off. Each requested collection would then block.
+    /// </summary>
     [Theory]
     [InlineData(GCLatencyMode.SustainedLowLatency, BackgroundGcKeeper.LargeHeapBytes, true)]
     [InlineData(GCLatencyMode.SustainedLowLatency, BackgroundGcKeeper.LargeHeapBytes - 1, false)]

@@ -9,7 +9,7 @@ namespace KvStore.Server.Tests.Hosting;
 
 public sealed class DirectSendPipeTests : IDuplexPipe, IDisposable
 {
-    /// <summary>Stands for Kestrel's pipe. Nothing reads it before the end of a test.</summary>
+    /// <summary>Takes the place of Kestrel's pipe. Nothing reads it before the end of a test.</summary>
     private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: 0));
     private readonly Socket _client = new(SocketType.Stream, ProtocolType.Tcp);
     private readonly Socket _server;

@@ -100,8 +100,8 @@ public sealed class StallTests
         {
             Turn = () =>
             {
-                // The clock jumps during the worker's sleep. Its first reading ends this iteration, and its second
-                // reading marks the start of the sleep.
+                // Make the clock jump during the worker's sleep. The first reading of the clock ends this iteration,
+                // and the second marks the start of the sleep.
                 _clock.JumpAfterReadings(2, TimeSpan.FromHours(1));
                 return new MonotonicTime(0) + Ms(20);
             },

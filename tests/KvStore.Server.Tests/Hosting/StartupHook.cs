@@ -11,7 +11,8 @@ internal static class StartupHook
         var order = Console.ReadLine();
         if (order == "allocate") _retained = new object[1 << 28];
         if (order != "grow") throw new InvalidOperationException(order);
-        // The heap grows as far as its current limit safely allows, however slowly the node reacts.
+        // Grow the heap only while it is below 85% of its current limit, so that a node that reacts slowly does not run
+        // out of memory.
         while (true)
         {
             SpinWait.SpinUntil(() => GC.GetTotalMemory(false) < 0.85 * GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);

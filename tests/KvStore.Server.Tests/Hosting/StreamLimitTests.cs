@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Hosting;
 
-/// <summary>etcd's Go client never opens a second connection, so its streams must not hold up its calls.</summary>
+/// <summary>
+/// etcd's Go client never opens a second connection, so its open streams must not block its other calls.
+/// </summary>
 public sealed class StreamLimitTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     [Fact]

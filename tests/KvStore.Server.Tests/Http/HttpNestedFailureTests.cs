@@ -6,7 +6,10 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Http;
 
-/// <summary>Failures of the calls that a route makes. Each test replaces a method of its own node.</summary>
+/// <summary>
+/// Tests failures of the internal calls that an HTTP route makes. Each test has its own node, and replaces one of its
+/// methods.
+/// </summary>
 public sealed class HttpNestedFailureTests : IAsyncLifetime
 {
     private static readonly HttpClient Plain = new(new SocketsHttpHandler { UseProxy = false });

@@ -12,7 +12,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>The budget of a node with 32 MiB, which has room for responses of 4 MiB and requests of 1.3 MiB.</summary>
+/// <summary>Tests a memory budget of 32 MiB, which has room for responses of 4 MiB and requests of 1.3 MiB.</summary>
 public sealed class MemoryBudgetTests : ITimeSource
 {
     private const int Mebibyte = 1 << 20;

@@ -11,7 +11,7 @@ namespace KvStore.Server.Tests.Memory;
 public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int LimitMebibytes = 320;
-    /// <summary>A key with a TTL stays in memory, so long keys fill it with few writes.</summary>
+    /// <summary>Keys with a TTL stay in memory, so long ones fill the node's memory with few writes.</summary>
     private static readonly string Padding = new('k', 4000);
 
     private readonly SingleNode _home = new();
@@ -85,7 +85,7 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
             }
             catch (KvTimeoutException)
             {
-                // A busy machine must not end the load before the node refuses it.
+                // A timeout on a busy machine must not stop the load before the node starts to refuse writes.
                 continue;
             }
         }
@@ -102,7 +102,7 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
         var peak = _server.PeakWorkingSet64 >> 20;
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{moment}: peak {peak} MiB, {memory.Level}, ")
             + string.Join(' ', memory.BytesByUse.Select(use => $"{use.Key}={use.Value >> 20}")));
-        // The kernel drops the pages of the program's files before it kills a process.
+        // File-backed pages do not count, because the kernel evicts them before it kills a process for lack of memory.
         var files = File.ReadLines($"/proc/{_server.Id}/status")
             .Single(line => line.StartsWith("RssFile:", StringComparison.Ordinal));
         var fileMebibytes = long.Parse(files["RssFile:".Length..^"kB".Length], CultureInfo.InvariantCulture) >> 10;

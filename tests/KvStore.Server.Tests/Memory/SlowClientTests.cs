@@ -12,8 +12,8 @@ using Etcd3 = KvStore.Etcd.V3;
 namespace KvStore.Server.Tests.Memory;
 
 /// <summary>
-/// Two real nodes with one replica per group. The messages of clients that stall are counted on the node that they
-/// call, until they disconnect.
+/// Two real nodes with one replica per group. The messages of a stalled client count against the memory budget of the
+/// node that it is connected to, until the client disconnects.
 /// </summary>
 public sealed class SlowClientTests : IAsyncLifetime
 {

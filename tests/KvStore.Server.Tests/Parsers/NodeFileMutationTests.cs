@@ -92,7 +92,7 @@ public sealed class NodeFileMutationTests
         DurableFile.Write(disk, Data, file, content);
         if (file == "IDENTITY")
         {
-            // A start derives the WAL's id from the incarnation.
+            // At startup, a node derives the WAL's id from the incarnation, so that must not throw either.
             _ = NodeIdentity.Read(disk, Data)!.WalId;
             return;
         }

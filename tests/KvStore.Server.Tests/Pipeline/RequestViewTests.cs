@@ -3,7 +3,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Pipeline;
 
-/// <summary>The requests of the HTTP API share the node's routing state, and leave nothing behind.</summary>
+/// <summary>
+/// HTTP API requests share the node's routing state, and leave no session or reserved memory behind.
+/// </summary>
 public sealed class RequestViewTests(PipelineNode node) : IClassFixture<PipelineNode>
 {
     private KvNode Node => node.Home.Server.Node!;

@@ -13,7 +13,10 @@ public sealed class WatchMemoryTests(PipelineNode node) : IClassFixture<Pipeline
 {
     private const int Watches = 400;
 
-    /// <summary>The memory of both ends of an HTTP/1.1 connection, which is bounded by the connection limit.</summary>
+    /// <summary>
+    /// The allowance for the memory that the client and server ends of one HTTP/1.1 connection use. The node does not
+    /// count that memory per watch, because its connection limit already bounds it.
+    /// </summary>
     private const int ConnectionBytes = 8 << 10;
 
     private readonly List<Socket> _sockets = [];

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Regions;
 
-/// <summary>The assertions are lower bounds, which a busy machine cannot break.</summary>
+/// <summary>These tests assert only lower bounds on latency, so a busy machine cannot make them fail.</summary>
 public sealed class RegionRelayTests
 {
     private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(40);

@@ -5,7 +5,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Transport;
 
-/// <summary>An address that drops packets does not keep a dial from the host's other addresses.</summary>
+/// <summary>
+/// If one address of a host drops packets, the dialer still connects through the host's other addresses.
+/// </summary>
 public sealed class StaggeredDialerTests
 {
     [Fact]

@@ -11,7 +11,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Watches;
 
-/// <summary>Watches of real nodes that outlive their replica or their range.</summary>
+/// <summary>Watches on real nodes continue after their replica or their range is gone.</summary>
 public sealed class WatchContinuityTests : IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
@@ -69,7 +69,7 @@ public sealed class WatchContinuityTests : IDisposable
             await client.Cluster.MergeRangesAsync(parts[0].Id, parts[1].Id, KvMergeMode.DiscardHistory);
         }
 
-        // The id holds the revision and the range id, which may each have grown by a byte.
+        // The event id contains the revision and the range id, each of which may have grown by a byte.
         await Patiently.UntilAsync(
             async () => (await WriteAsync("a")).Length <= first.Length + 3 && node.Watches.Count == 1, "joined");
 

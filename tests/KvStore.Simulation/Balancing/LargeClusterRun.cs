@@ -15,7 +15,10 @@ internal sealed class LargeClusterRun
     /// <summary>The load is measured with an error, so a group may stay a little above the planner's limit.</summary>
     private const double LoadImbalanceMax = 1.1 * BalancingPolicy.LoadHigh;
 
-    /// <summary>Longer than the wait before an unresponsive node is replaced.</summary>
+    /// <summary>
+    /// The cluster counts as settled when nothing has moved for <c>Quiet</c>, which is longer than the wait before an
+    /// unresponsive node is replaced. <c>Limit</c> is the time allowed for settling.
+    /// </summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(35), Limit = TimeSpan.FromHours(12);
 
     private readonly TextWriter _output;
@@ -81,7 +84,10 @@ internal sealed class LargeClusterRun
         return DataBytes * Replicas * added / nodes;
     }
 
-    /// <summary>The part of the range whose load is above the limit must leave its group.</summary>
+    /// <summary>
+    /// Adds a hot spot to one range. Returns the fewest bytes that must be copied to bring the load of the range's
+    /// group back to the limit.
+    /// </summary>
     private double HeatOneRange()
     {
         var range = _cluster.Ranges.OrderBy(_data.BytesOf).ElementAt(_cluster.Ranges.Count() / 2);

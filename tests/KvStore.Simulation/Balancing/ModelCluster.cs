@@ -23,7 +23,9 @@ internal sealed class ModelCluster
     private static readonly KeyspaceDescriptor Keyspace = new(new KeyspaceId(100), "model", Colocation.Anywhere);
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(1);
 
-    /// <summary>A new range has a rate and enough sampled requests after this time.</summary>
+    /// <summary>
+    /// The time that a new range needs before its request rate is known and enough requests have been sampled.
+    /// </summary>
     private static readonly TimeSpan MeasuringTime = TimeSpan.FromSeconds(4);
 
     private readonly NodeOptions _defaults = new() { Id = default, DataDirectory = "", Founders = [], Token = "" };

@@ -71,7 +71,7 @@ internal sealed class ModelData(int cells, int seed)
         return sums[end] - sums[start];
     }
 
-    /// <summary>The cell in which the running sum passes this value.</summary>
+    /// <summary>Returns the index of the cell at which the cumulative sum exceeds the value.</summary>
     private int CellAt(double[] sums, double value)
     {
         var (low, high) = (0, cells - 1);

@@ -21,12 +21,13 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
     private readonly List<(RangeId Range, CommittedWrite Write)> _all = [];
 
     /// <summary>
-    /// A new range of the default keyspace inherits the writes to its keys. A merge drops history, so the caller must
-    /// pass a group's ranges to <see cref="Look(OwnedRanges)"/> whenever one of them closes or opens.
+    /// Whether the record follows splits, moves and merges. If so, a new range of the default keyspace inherits the
+    /// writes to its keys. A merge drops history, so the caller must pass a group's ranges to
+    /// <see cref="Look(OwnedRanges)"/> whenever one of them closes or opens.
     /// </summary>
     public bool FollowsHandOffs { get; init; }
 
-    /// <summary>Each write to the default keyspace once, with the range that applied it.</summary>
+    /// <summary>Every write to the default keyspace, listed once, together with the range that applied it.</summary>
     public IReadOnlyList<(RangeId Range, CommittedWrite Write)> All => _all;
 
     /// <summary>The range's writes, ordered by revision and by position within the revision.</summary>

@@ -16,7 +16,10 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
 {
     public const string Name = "election";
 
-    /// <summary>With clocks within their drift bound, a lease lasts for at least 1 / 1.025 of its TTL.</summary>
+    /// <summary>
+    /// The fraction of its TTL for which a lease is certainly alive. It is below 1 / 1.025, which is the minimum while
+    /// clocks stay within their drift bound.
+    /// </summary>
     private const double Certain = 0.95;
 
     private readonly List<Candidacy> _candidacies = [];
@@ -102,7 +105,10 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
         }
     }
 
-    /// <summary>Checks that no greater token leads before the previous leadership can have ended.</summary>
+    /// <summary>
+    /// Checks that leaderships do not overlap. No response may show a leader with a higher token while the previous
+    /// leader has not resigned and its lease is certainly still alive.
+    /// </summary>
     private void CheckOneLeads(List<Candidacy> wins, List<Evidence> evidence)
     {
         var returned = evidence.OrderBy(each => each.Return).ToList();
@@ -153,8 +159,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     }
 
     /// <summary>
-    /// Checks that the value is the leader's campaign value, or that of the numbered proclamation, which must have been
-    /// called already.
+    /// Checks the value that a query returned for a leader. It must be the value with which the leader campaigned, or
+    /// the value of the proclamation with the reported number, which must have been sent before the query returned.
     /// </summary>
     private void CheckSighting(Sighting seen)
     {

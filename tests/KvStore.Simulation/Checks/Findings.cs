@@ -2,7 +2,7 @@ namespace KvStore.Simulation.Checks;
 
 /// <summary>
 /// Records the first violation and halts the simulation. Checks report here instead of throwing, because they may run
-/// inside a node's turn, where an exception would count as a failure of the node.
+/// inside a node's worker iteration, where an exception would count as a failure of the node.
 /// </summary>
 internal sealed class Findings(Action halt)
 {

@@ -21,7 +21,10 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     private readonly SortedDictionary<RangeId, List<(long Time, ulong Revision)>> _ranges = [];
     private readonly Dictionary<string, List<(long Time, ulong Revision)>> _units = [];
 
-    /// <summary>Also compares the revisions of each colocation unit, which keep their order across hand-offs.</summary>
+    /// <summary>
+    /// Whether revisions are also compared per colocation unit. A unit's revisions keep increasing when its keys move
+    /// to another range.
+    /// </summary>
     public bool FollowsKeys { get; init; }
 
     /// <summary>False if clocks exceed their drift bound, because a leader lease then guarantees nothing.</summary>

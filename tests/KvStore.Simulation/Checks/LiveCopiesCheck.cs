@@ -10,7 +10,9 @@ namespace KvStore.Simulation.Checks;
 internal sealed class LiveCopiesCheck : ReplicaCheck
 {
     /// <summary>
-    /// A leader treats a node as live for a second after its last message, and does not notice its own pauses.
+    /// A voter counts as unresponsive after <c>Notice</c> without a response, and as responsive if it has responded
+    /// within <c>Heard</c>. The margin is needed because a leader treats a node as live for a second after its last
+    /// message, and does not notice its own pauses.
     /// </summary>
     private static readonly TimeSpan Notice = TimeSpan.FromSeconds(3), Heard = TimeSpan.FromMilliseconds(500);
 
@@ -52,7 +54,10 @@ internal sealed class LiveCopiesCheck : ReplicaCheck
         }
     }
 
-    /// <summary>Returns null if the voters are unknown, and for the second half of a joint change.</summary>
+    /// <summary>
+    /// Returns the voters before a membership change. Returns null if they are unknown, or if the change leaves a joint
+    /// configuration.
+    /// </summary>
     private IReadOnlyList<ReplicaId>? VotersBefore(ObservedReplica leader, Entry entry, Configuration next)
     {
         if (next.IsJoint) return [.. next.Outgoing];

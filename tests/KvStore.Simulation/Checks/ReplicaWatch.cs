@@ -25,11 +25,11 @@ internal sealed class ReplicaWatch
         cluster.Network.Sent = Sent;
     }
 
-    /// <summary>Called for each replica of a node after every turn of the node's workers.</summary>
+    /// <summary>Called for each replica of a node after every iteration of the node's workers.</summary>
     public Action<GroupReplica>? IterationEnded { get; set; }
 
     /// <summary>
-    /// Role and commit index are read from what a replica publishes, after every turn of its node's workers.
+    /// Role and commit index are read from what a replica publishes, after every iteration of its node's workers.
     /// </summary>
     private void AfterIteration(VirtualNode node)
     {

@@ -15,7 +15,10 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
 {
     public const string Name = "watch";
 
-    /// <summary>More revisions than can be committed between two readings of the log.</summary>
+    /// <summary>
+    /// A watch that starts this far beyond the newest recorded revision should have been refused. The cluster cannot
+    /// commit this many revisions between two updates of that record.
+    /// </summary>
     private const ulong FarAhead = 50_000;
 
     private readonly List<WatchLeg> _legs = [];

@@ -66,7 +66,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             {
                 if (life.HasEnded) return;
                 _changes++;
-                // The notification arrives in the middle of the node's turn.
+                // The notification arrives in the middle of a worker iteration, so the observer is woken later.
                 Run.Cluster.Clock.After(Way, () => _wake?.TrySetResult());
             });
         }

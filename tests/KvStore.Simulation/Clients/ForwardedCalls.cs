@@ -8,7 +8,7 @@ namespace KvStore.Simulation.Clients;
 
 /// <summary>
 /// Sends the calls of clients through another node, which forwards them in peer frames. A frame carries only the number
-/// of a call. It checks that a call is served at most once, never after a refusal, and gets its own reply.
+/// of a call. This class checks that a call is served at most once, never after a refusal, and gets its own reply.
 /// </summary>
 internal sealed class ForwardedCalls(SimulationRun run)
 {
@@ -20,7 +20,9 @@ internal sealed class ForwardedCalls(SimulationRun run)
     private readonly Dictionary<ByteString, Action<IncomingCall>> _unserved = [];
     private long _calls;
 
-    /// <summary>Starts the forwarding of a process that has not received a call before.</summary>
+    /// <summary>
+    /// Starts the node's forwarder, unless it has already been started in the node's current process.
+    /// </summary>
     public void Prepare(VirtualNode node)
     {
         if (node.Node.Forwarder.Host is null && !node.Workers.IsStopped)

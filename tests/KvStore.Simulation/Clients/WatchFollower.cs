@@ -122,7 +122,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
         }
         catch (Exception none) when (none is NodeException or LifeEndedException)
         {
-            // This bookmark is not sent, but later ones are.
+            // The progress request failed. That is harmless, because the watch still receives later bookmarks.
             return;
         }
     }

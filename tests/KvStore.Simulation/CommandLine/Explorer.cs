@@ -48,7 +48,7 @@ internal sealed class Explorer(TextWriter output)
 /// <summary>The limits on seeds, real time and simulated time that stop the exploration. Null means no limit.</summary>
 internal readonly record struct Limits(ulong? Runs, TimeSpan? Time, TimeSpan? Simulated)
 {
-    /// <summary>The number of cross-group commits that is enough.</summary>
+    /// <summary>The exploration stops after this many cross-group commits.</summary>
     public ulong? Commits { get; init; }
 
     public bool Reached(Totals totals) =>

@@ -42,9 +42,9 @@ internal sealed record RandomFaults
     public double Propose { get; init; } = 0.3;
     public double Read { get; init; } = 0.05;
     public double ChangeMembers { get; init; }
-    /// <summary>A replica that has just won an election changes the members at once.</summary>
+    /// <summary>The probability that a newly elected leader immediately proposes a membership change.</summary>
     public double ChangeAtElection { get; init; }
-    /// <summary>Each change has one step, so that no joint configuration is needed.</summary>
+    /// <summary>Whether each membership change is a single step, so that no joint configuration is needed.</summary>
     public bool SimpleChanges { get; init; }
 
     /// <summary>Only a majority is restarted at the end.</summary>

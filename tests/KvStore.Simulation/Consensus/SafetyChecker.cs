@@ -61,7 +61,7 @@ internal sealed class SafetyChecker(IEnumerable<SimulatedReplica> replicas)
                 $"election safety: {_leaders[term]} and {leader.Id} lead term {term}");
             return;
         }
-        // Leader completeness: what was applied anywhere before this election is in the new leader's log.
+        // Leader completeness: the new leader's log has every entry that was applied before this election.
         for (var i = leader.Node.FirstIndex; i <= AppliedMax; i = i.Next)
         {
             if (_committed[(int)i.Value - 1].Term >= term) break;

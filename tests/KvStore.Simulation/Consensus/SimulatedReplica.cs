@@ -102,7 +102,7 @@ internal sealed class SimulatedReplica
         Node = Create(now);
     }
 
-    /// <summary>Starts over with a given durable state.</summary>
+    /// <summary>Restarts the replica with the given hard state and log entries.</summary>
     public void Boot(HardState state, IReadOnlyList<Entry> entries, MonotonicTime now)
     {
         Crash();

@@ -17,10 +17,10 @@ internal sealed class AtomicWritesCheck(Findings findings, CommittedWrites log)
 
     public TrackedWrite this[long id] => _writes[(int)id];
 
-    /// <summary>Tags the values of the transaction.</summary>
+    /// <summary>Starts tracking a transaction, and appends the id of this write to each value that it puts.</summary>
     public TrackedWrite Begin(Transaction transaction) => Add([[], .. TagBranches(transaction, _writes.Count)]);
 
-    /// <summary>Tags the value of the put.</summary>
+    /// <summary>Starts tracking a put, and appends the id of this write to its value.</summary>
     public TrackedWrite Begin(Put put)
     {
         put.Value = Steps.Bytes(ValueTag.Add(put.Value.ToStringUtf8(), _writes.Count));

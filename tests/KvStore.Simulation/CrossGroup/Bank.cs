@@ -12,7 +12,7 @@ internal sealed class Bank(string label, int accountsPerRange, Findings findings
 
     public string Label => label;
 
-    /// <summary>One interval per range.</summary>
+    /// <summary>The key intervals that contain the accounts, one per range.</summary>
     public IReadOnlyList<KeyInterval> Spans { get; } =
         [.. Steps.RangeLetters.Select(letter => KeyInterval.Under($"{letter}-{label}/"))];
 
@@ -20,7 +20,7 @@ internal sealed class Bank(string label, int accountsPerRange, Findings findings
 
     public string PickAccount(VirtualRandom random) => Account(random.Next(Spans.Count), random);
 
-    /// <summary>Two accounts in different ranges.</summary>
+    /// <summary>Picks two random accounts in different ranges.</summary>
     public (string From, string To) PickPair(VirtualRandom random)
     {
         var from = random.Next(Spans.Count);

@@ -37,7 +37,10 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
     public async Task<TransactionResponse?> TransactAsync(Transaction transaction, Fence? fence = null) =>
         (await SendAsync(transaction, fence)).Response;
 
-    /// <summary>Also tells whether a transaction without a response is known to have had no effect.</summary>
+    /// <summary>
+    /// Sends a transaction and returns its response. If there is no response, the second result says whether the
+    /// transaction is known to have had no effect.
+    /// </summary>
     public async Task<(TransactionResponse? Response, WriteKnowledge Knowledge)> SendAsync(Transaction transaction,
         Fence? fence = null)
     {
@@ -137,7 +140,10 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         return ByteString.CopyFrom(reply.Answer!.Token);
     }
 
-    /// <summary>Waits for a turn on the first key. The turn expires unless a commit names it.</summary>
+    /// <summary>
+    /// Waits until the leader grants this client the next turn to update the first key. The turn expires unless a
+    /// commit refers to it.
+    /// </summary>
     public async Task<HotKeyAccessGrant?> TakeTurnAsync(IReadOnlyList<string> keys)
     {
         List<ByteString> pending = Random.Chance(80) ? [.. keys.Select(Steps.Bytes)] : [];
@@ -156,7 +162,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
             if (status is not (CommandStatus.Fenced or CommandStatus.LeaseNotFound or CommandStatus.ResourceExhausted))
                 Run.Findings.Report("answers",
                     $"{command} was answered with {status}: {outcome.Result.DescribeRefusal()}");
-            // A full session table does not reveal whether an earlier attempt was applied.
+            // A refusal for a full session table leaves it unknown whether an earlier attempt was applied.
             outcome = new(status == CommandStatus.ResourceExhausted ? WriteKnowledge.Unknown : WriteKnowledge.Failed,
                 outcome.Result);
         }
@@ -178,7 +184,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         _ => ReadConsistency.Follower,
     };
 
-    /// <summary>In the order of the request, whose first key selects the coordinator.</summary>
+    /// <summary>Returns the transaction's keys in request order. The first key selects the coordinator group.</summary>
     private static List<string> KeysOf(Transaction transaction) =>
     [
         .. transaction.Compares.Select(compare => compare.Key.ToStringUtf8()),

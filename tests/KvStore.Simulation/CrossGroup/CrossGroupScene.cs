@@ -6,7 +6,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.CrossGroup;
 
-/// <summary>What the workloads across groups share in one run: their pace, the stored history and its checks.</summary>
+/// <summary>
+/// The state that the cross-group workloads of one run share: the schedule of their clients, the committed history and
+/// the checks on that history.
+/// </summary>
 internal sealed class CrossGroupScene
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);

@@ -9,9 +9,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Each team counts on three hot keys, of which two share a range. A transaction adds one to each key of a pair, either
-/// blindly or by reading the keys in a turn or under a reservation, as the SDK does. Every counter must be
-/// linearizable, and the first key, which is in both pairs, must always equal the sum of the others.
+/// Each team of clients increments counters in three hot keys, two of which share a range. A transaction adds one to
+/// two of the keys. It does so either without reading them, or by reading them while it holds a turn or a reservation,
+/// as the SDK does. Every counter must be linearizable. Every transaction includes the first key, so that key must
+/// always equal the sum of the other two.
 /// </summary>
 internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkload<CounterCheck[]>(run, name)
 {

@@ -26,7 +26,7 @@ internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, 
 
     private void Check(IReadOnlyList<CommittedWrite> history, IEnumerable<Observation> byRevision)
     {
-        // The earliest acknowledgement among the writes from each position on, which bounds the search.
+        // earliest[i] is the earliest acknowledgement time of write i and all later writes. It bounds the search.
         var earliest = new long[history.Count + 1];
         earliest[^1] = long.MaxValue;
         for (var i = history.Count - 1; i >= 0; i--)

@@ -26,7 +26,10 @@ internal sealed class KeyspaceBackup(SimulationRun run)
 
     public Task CatchUpAsync() => Task.WhenAll(_ranges.Select(AdvanceAsync));
 
-    /// <summary>Restores the selected keys to each second in which one changed, and passes on each state.</summary>
+    /// <summary>
+    /// Simulates a point-in-time restore of the selected keys for each second in which one of them changed, and calls
+    /// <paramref name="audit"/> with each restored state.
+    /// </summary>
     public void RestoreEverySecond(Func<string, bool> selects, Action<string, SortedDictionary<string, string>> audit)
     {
         var changes = Changes.Where(change => selects(change.Key)).ToList();

@@ -42,7 +42,7 @@ internal sealed class ListAppendWorkload(SimulationRun run, string name) : TeamW
             1 => ReadSnapshotAsync(caller, keys),
             _ => AppendAsync(caller, keys),
         });
-        // Directly after the answer, the other groups have not applied their parts yet.
+        // Read immediately after the response, when the other groups have not yet applied their parts of the commit.
         await GetAsync(caller, keys[^1]);
     }
 

@@ -22,7 +22,10 @@ internal sealed class OrderedWritesWorkload(SimulationRun run, string name)
 
         public Sequence Current { get; private set; } = new($"{label}-0");
 
-        /// <summary>After a write without a definite answer, later writes would have no known order.</summary>
+        /// <summary>
+        /// Starts a new sequence on new keys. This is needed after a write with an unknown outcome, because its order
+        /// relative to later writes would be unknown.
+        /// </summary>
         public void StartAgain() => Current = new Sequence($"{label}-{++_sequences}");
     }
 

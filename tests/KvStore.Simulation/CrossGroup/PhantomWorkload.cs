@@ -21,7 +21,7 @@ internal sealed class PhantomWorkload(SimulationRun run, string name) : TeamWork
 
     internal sealed record Table(IReadOnlyList<KeyInterval> Spans)
     {
-        /// <summary>When a client first knew that the table had its minimum of rows.</summary>
+        /// <summary>The time at which a client first saw that the table had its minimum number of rows.</summary>
         public long FilledAt { get; set; } = long.MaxValue;
     }
 

@@ -28,7 +28,10 @@ internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
     /// </summary>
     public ulong Covered { get; private set; }
 
-    /// <summary>The first call places the hold, and later ones save writes. Returns false without an answer.</summary>
+    /// <summary>
+    /// The first call places the retention hold, and each later call saves the new writes. Returns false if the cluster
+    /// did not respond.
+    /// </summary>
     public async Task<bool> AdvanceAsync()
     {
         var hold = new HoldHistory

@@ -29,7 +29,7 @@ internal sealed class Receipts(SimulationRun run, string workload)
         var operation = Steps.Put(key, kind < 3 ? Inherited : Expiring);
         if (kind < 3)
         {
-            // This put needs the key, which must therefore not expire between Prepare and Finish.
+            // KeepLease requires the key to exist, so the key must not expire between Prepare and Finish.
             operation.Put.KeepLease = true;
             return new() { Transaction = new() { Compares = { Steps.Exists(key) }, Success = { operation } } };
         }

@@ -13,7 +13,10 @@ internal sealed class RestoreWorkload(SimulationRun run, string name) : Transfer
     private readonly KeyspaceBackup _backup = new(run);
     private Task? _held;
 
-    /// <summary>The banks start after the holds are placed, so the saved writes are their whole history.</summary>
+    /// <summary>
+    /// Starts the transfers only after the retention holds are in place, so that the backup contains every write to the
+    /// accounts.
+    /// </summary>
     public override async Task RunAsync(SimulatedClient client)
     {
         var isFirst = _held is null;

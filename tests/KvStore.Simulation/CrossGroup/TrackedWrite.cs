@@ -5,15 +5,17 @@ namespace KvStore.Simulation.CrossGroup;
 internal sealed record TrackedWrite(long Id)
 {
     /// <summary>
-    /// The sets of keys that it may have put, each in key order. An empty set means that it may have had no effect. One
-    /// set remains when the client has a definite answer.
+    /// The alternatives for which keys this write has put, each in key order. An empty alternative means that the write
+    /// may have had no effect. Only one alternative remains once the client knows the outcome.
     /// </summary>
     public required List<List<string>> Possible { get; set; }
 
-    /// <summary>The values that its puts replaced, according to its answer. Null stands for an absent key.</summary>
+    /// <summary>
+    /// The previous values that the response reports for the puts of this write. Null means that the key was absent.
+    /// </summary>
     public List<(string Key, string? Value)> Replaced { get; } = [];
 
-    /// <summary>The writes whose values its gets returned.</summary>
+    /// <summary>The ids of the writes whose values the gets of this transaction returned.</summary>
     public List<long> ReadFrom { get; } = [];
 
     public long AcknowledgedAt { get; set; } = long.MaxValue;

@@ -43,7 +43,7 @@ internal class TransferWorkload(SimulationRun run, string name) : TeamWorkload<B
         var (from, to) = bank.PickPair(caller.Random);
         if (await TryAsync(caller, bank, from, to, ByteString.Empty) is not { Succeeded: false }) return;
         var reservation = caller.Random.Chance(40) ? await caller.ReserveAsync([from, to]) : ByteString.Empty;
-        // Some clients die with their reservation, or use it after it has ended.
+        // Some clients abandon their reservation, and some use it after it has expired.
         if (!reservation.IsEmpty && caller.Random.Chance(4)) return;
         if (!reservation.IsEmpty && caller.Random.Chance(4))
             await Run.Cluster.DelayAsync(caller.Random.Between(TimeSpan.FromSeconds(0.8), TimeSpan.FromSeconds(1.2)));

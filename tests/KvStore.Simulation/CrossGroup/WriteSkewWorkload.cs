@@ -12,7 +12,7 @@ internal sealed class WriteSkewWorkload(SimulationRun run, string name)
 {
     internal sealed class Contest(string label)
     {
-        /// <summary>The first round of which no client has seen a claim.</summary>
+        /// <summary>The current round, which is the first one in which no client has seen a claim yet.</summary>
         public int Round { get; set; }
 
         public List<KeyInterval> Spans(int round) =>

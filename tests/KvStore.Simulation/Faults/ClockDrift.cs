@@ -7,7 +7,10 @@ namespace KvStore.Simulation.Faults;
 /// </summary>
 internal sealed class ClockDrift : IFault
 {
-    /// <summary>1.025 / 0.975 is just below 1 / (1 − 0.05).</summary>
+    /// <summary>
+    /// The largest drift, in parts per million, that the leader lease tolerates. Two clocks at opposite extremes differ
+    /// by a factor of 1.025 / 0.975, which is just below the lease's limit of 1 / (1 − 0.05).
+    /// </summary>
     private const long WithinBound = 25_000;
     private const long BeyondBound = 400_000;
 

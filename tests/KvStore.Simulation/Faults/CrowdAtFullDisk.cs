@@ -12,7 +12,10 @@ namespace KvStore.Simulation.Faults;
 internal sealed class CrowdAtFullDisk : IFault
 {
     private const int Writers = 48;
-    /// <summary>Less than the reserve at which the node refuses writes, but enough for the writes in flight.</summary>
+    /// <summary>
+    /// The bounds of the free space that the fault leaves. That space is less than the reserve below which the node
+    /// refuses writes, but enough for the writes in flight.
+    /// </summary>
     private const long RoomMin = 256 << 10, RoomMax = 1000 << 10;
     private static readonly TimeSpan Rush = TimeSpan.FromMilliseconds(12), WriteTime = TimeSpan.FromSeconds(1);
 

@@ -9,7 +9,7 @@ namespace KvStore.Simulation.Faults;
 /// </summary>
 internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSpan time)
 {
-    /// <summary>The ending action of a fault that has no duration.</summary>
+    /// <summary>The no-op that an instantaneous fault returns as the action that ends it.</summary>
     public static readonly Action Over = static () => { };
 
     public SimulationRun Run => run;

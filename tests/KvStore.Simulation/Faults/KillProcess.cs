@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Kills the process, which keeps its written data, and restarts it after a while. Meanwhile bits flip in some of its
-/// stored index files, which the start must repair without any other effect.
+/// Kills a node's process and restarts it after a while. All written data survives, but bits are flipped in some of the
+/// stored index files. The restart must repair those files without any other effect.
 /// </summary>
 internal sealed class KillProcess : IFault
 {

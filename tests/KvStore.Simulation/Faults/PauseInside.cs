@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Pauses the process within a turn, before one of its next clock readings, disk operations or sends. The pause can
-/// fall between the two checks of a lease read.
+/// Pauses the process within a worker iteration, before one of its next clock readings, disk operations or sends. The
+/// pause can fall between the two checks of a lease read.
 /// </summary>
 internal sealed class PauseInside : IFault
 {

@@ -1,6 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>Pauses the process between two turns of its workers, as SIGSTOP does. Its clock keeps running.</summary>
+/// <summary>
+/// Pauses the process between two iterations of its workers, as SIGSTOP does. Its clock keeps running.
+/// </summary>
 internal sealed class PauseProcess : IFault
 {
     public string Name => "pause";

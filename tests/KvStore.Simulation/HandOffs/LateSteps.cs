@@ -9,8 +9,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// Makes the proposals of a leader that has stalled with an old map: the steps of a finished hand-off, and the creation
-/// of a range that has left its group.
+/// Simulates a leader that resumes with an outdated cluster map after a stall. It proposes the steps of a hand-off that
+/// has already finished, and the creation of a range that has already left its group.
 /// </summary>
 internal sealed class LateSteps(SimulationRun run)
 {

@@ -10,7 +10,7 @@ namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
 /// Every key has one owner at all times: no two open ranges contain it, and some range, open or closed, does. A group's
-/// ranges are those of its replica that has applied the most. They are examined after every turn of a node.
+/// ranges are those of its replica that has applied the most. They are examined after every worker iteration.
 /// </summary>
 internal sealed class SingleOwnerCheck(Findings findings)
 {
@@ -18,12 +18,18 @@ internal sealed class SingleOwnerCheck(Findings findings)
 
     private readonly SortedDictionary<GroupId, GroupState> _groups = [];
 
-    /// <summary>The first ranges are created one after the other, so they have gaps until this is set.</summary>
+    /// <summary>
+    /// Whether the ranges have ever covered the whole keyspace. Gaps are allowed until then, because the initial ranges
+    /// are created one after the other.
+    /// </summary>
     private bool _wasComplete;
 
     private sealed record GroupState(LogIndex Applied, OwnedRanges Owned, bool IsInHandOff);
 
-    /// <summary>Returns the replica's ranges if they differ from the last ones of its group.</summary>
+    /// <summary>
+    /// Records the ranges that the replica owns, and returns them if they differ from those last recorded for its
+    /// group.
+    /// </summary>
     public OwnedRanges? Observe(GroupReplica replica)
     {
         if (replica.Machine is not { } machine) return null;

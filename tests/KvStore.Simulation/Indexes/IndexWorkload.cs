@@ -23,7 +23,10 @@ internal sealed class IndexWorkload(SimulationRun run) : IWorkload
 
     private readonly IndexedTable _claims = new(run.Findings, "u-claim-", ModelIndex.Names);
 
-    /// <summary>The number of winners of each race in which some claim got a definite answer.</summary>
+    /// <summary>
+    /// For each race for a unique name, the number of clients that won it. A race is listed once any of its clients has
+    /// received a definite result.
+    /// </summary>
     private readonly SortedDictionary<long, int> _winners = [];
 
     private bool _hasOwners;

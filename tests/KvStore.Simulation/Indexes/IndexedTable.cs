@@ -18,7 +18,7 @@ internal sealed class IndexedTable(Findings findings, string prefix, params IRea
 
     public IReadOnlyList<ModelIndex> Indexes => indexes;
 
-    /// <summary>Whether the index of names has become ready. It is never dropped afterwards.</summary>
+    /// <summary>Whether the unique index on names has become ready. It is never dropped afterwards.</summary>
     public bool HasNames { get; set; }
 
     /// <summary>Whether a write of the two records that swap their unique names has been acknowledged.</summary>

@@ -54,8 +54,9 @@ internal sealed class TableReader(SimulatedClient client, IndexedTable table)
     }
 
     /// <summary>
-    /// Reads pages and a count as a transaction does, and commits a read of all records under their conditions alone.
-    /// If these hold, the results must be those of that state, so a missed phantom shows as a difference.
+    /// Runs a query and a count as a transaction would. It then commits a read of all records, guarded only by the
+    /// conditions that those calls returned. If the conditions hold, the query results must match the records that were
+    /// read, so an undetected phantom shows up as a mismatch.
     /// </summary>
     /// <returns>Whether the results could be compared.</returns>
     public async Task<bool> ReadInTransactionAsync(ModelQuery query)

@@ -82,7 +82,7 @@ internal sealed class Member
         var entries = recovered.EntriesAfter(index);
         if (recovered.TermAt(index) != term)
         {
-            // The checkpoint came as a snapshot, and the crash came before the log was reset.
+            // The checkpoint was installed from a snapshot, and the replica crashed before it had reset its log.
             _batch.Records.Add(WalRecord.Reset(MembershipRun.Group, index, term));
             _wal.Write(_batch);
             _batch.Clear();

@@ -141,7 +141,9 @@ internal sealed class MembershipRun
         return Outcome();
     }
 
-    /// <summary>Proposals and reads at random members, most at the leader.</summary>
+    /// <summary>
+    /// Sends a proposal or a read to a random member, usually the leader, and schedules the next one.
+    /// </summary>
     private void Work()
     {
         if (IsOver) return;

@@ -38,7 +38,7 @@ internal sealed class CompressibleDataFiles : ICompressibleLog, IDisposable
 
     public long FinishedEnd => _committed.Count;
 
-    /// <summary>Writes and syncs the content behind the committed data.</summary>
+    /// <summary>Appends the content after the committed data, and syncs it.</summary>
     public void Write(ReadOnlySpan<byte> content)
     {
         for (var address = LogEnd; !content.IsEmpty;)

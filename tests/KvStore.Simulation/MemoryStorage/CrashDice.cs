@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The fate of one file's unsynced sectors in a crash. It is drawn per file, so that losing or keeping all of them is
-/// common too.
+/// What happens to one file's unsynced sectors in a crash. The pattern is chosen per file, so that files often lose or
+/// keep all of these sectors.
 /// </summary>
 internal enum CrashPattern { KeepAll, LoseAll, Mixed, Torn }
 

@@ -59,7 +59,9 @@ internal sealed class MemoryFileContent
         _durableLength = Length;
     }
 
-    /// <summary>A failed sync drops what it should have written; see <see cref="MemoryChunk"/>.</summary>
+    /// <summary>
+    /// Simulates a failed sync, after which no later sync writes the dirty sectors. See <see cref="MemoryChunk"/>.
+    /// </summary>
     public void DropDirty()
     {
         foreach (MemoryChunk chunk in _dirty) chunk.DropDirty();

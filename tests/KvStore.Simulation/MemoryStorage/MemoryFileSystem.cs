@@ -55,8 +55,8 @@ public sealed class MemoryFileSystem : IFileSystem
     public bool FailNextSync { get; set; }
 
     /// <summary>
-    /// Called before each call, outside all locks: it may throw an <see cref="IOException"/>, block (a stalled disk),
-    /// or watch.
+    /// A hook that runs before each file system call, outside all locks. It may throw an <see cref="IOException"/>,
+    /// block to simulate a stalled disk, or only observe the call.
     /// </summary>
     public Action<FileOperation>? BeforeOperation { get; set; }
 

@@ -32,7 +32,7 @@ internal sealed class MemoryRecordStore : IRecordStore
     private readonly CompressionCounts? _compression;
     /// <summary>The current generation. Null without compression, and before the first checkpoint.</summary>
     private CompressibleDataFiles? _dataFiles;
-    /// <summary>Guards the records, and keeps a checkpoint and a reclaim step apart.</summary>
+    /// <summary>Guards the records, and prevents a checkpoint and a reclaim step from running concurrently.</summary>
     private readonly Lock _lock = new();
     /// <summary>In log order.</summary>
     private RecordTable _records = new();
@@ -186,7 +186,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         _dataFiles?.Dispose();
     }
 
-    // The lock keeps checkpoints out, so the files are never seen while they change.
+    // The scrub holds the same lock as checkpoints, so it never sees files while they change.
     public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(Verify, () => this, () => _disposed);
 
     private long Verify()

@@ -29,7 +29,8 @@ internal static class PlantCommand
     }
 
     /// <summary>
-    /// Formats one row: the bug's kind, name and description, the world and seed, the check, and the CPU time.
+    /// Formats one row: the bug's kind, name and description, the simulation scenario and seed, the check, and the CPU
+    /// time.
     /// </summary>
     public static string Row(PlantFinding found)
     {

@@ -3,9 +3,10 @@ using System.Globalization;
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// Checks each planted bug at the world and seed that pins.txt lists for it. A change to the product or the simulator
-/// can change what a seed does, so other seeds of that world are tried before a bug counts as missed. The world "none"
-/// marks a bug that no search has found. A pin may end with the simulated seconds that suffice at its seed.
+/// Verifies that each planted bug is detected in the simulation scenario ("world") and at the seed that pins.txt lists
+/// for it. A change to the product or the simulator can change what a seed does, so other seeds of that scenario are
+/// tried before a bug counts as missed. The scenario "none" marks a bug that no search has found. A line may end with
+/// the number of simulated seconds that its seed needs to detect the bug.
 /// </summary>
 internal static class PlantPins
 {

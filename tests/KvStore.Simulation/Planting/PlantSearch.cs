@@ -11,12 +11,14 @@ namespace KvStore.Simulation.Planting;
 internal static class PlantSearch
 {
     public const string Cluster = "cluster";
-    /// <summary>A whole cluster with more nodes than replicas per group, in which replicas move.</summary>
+    /// <summary>
+    /// The name of the scenario in which a cluster has more nodes than replicas per group, so that replicas move.
+    /// </summary>
     public const string Moves = "moves";
-    /// <summary>Before the name of a workload, this selects a cluster whose ranges move.</summary>
+    /// <summary>A prefix for a workload's name that selects a cluster whose ranges move.</summary>
     private const string Moving = "moving-";
 
-    /// <summary>Simulated time under faults of a whole cluster.</summary>
+    /// <summary>How long faults are injected, in simulated time, in a run of a whole cluster.</summary>
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(40);
 
     public static PlantFinding? Search(PlantedBug bug, TimeSpan limit, string? world = null)
@@ -61,7 +63,7 @@ internal static class PlantSearch
     private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string world,
         TimeSpan duration)
     {
-        // In "lock+weather+kill", the names after the first are the only kinds of faults.
+        // In a name such as "lock+weather+kill", the first part is the workload and the rest are the faults to inject.
         var names = world.Split('+');
         var workload = names[0] == Cluster ? null : names[0];
         var movesRanges = workload?.StartsWith(Moving, StringComparison.Ordinal) is true;

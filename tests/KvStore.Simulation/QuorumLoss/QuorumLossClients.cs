@@ -15,8 +15,9 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Simulation.QuorumLoss;
 
 /// <summary>
-/// Clients that check the promises that hold although writes are lost: tokens grow, no older token is accepted, no key
-/// outlives its lease or returns after an intact owner has expired it, and keys of live leases are kept.
+/// Clients that check the guarantees that must hold even when committed writes are lost. Fencing tokens increase, and
+/// no older token is accepted. No key outlives its lease, or reappears after an intact group that owns the lease has
+/// expired it. The keys of live leases are kept.
 /// </summary>
 internal sealed class QuorumLossClients(VirtualCluster cluster, Findings findings)
 {
@@ -120,7 +121,10 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
         _shortLived.Add((key, isStored ? owner : GroupId.Meta));
     }
 
-    /// <summary>Keys whose put has an unknown outcome are listed under the meta group and are not watched.</summary>
+    /// <summary>
+    /// Polls the keys with short leases, to check that none reappears after it has expired. A key whose put was not
+    /// confirmed is skipped, and is marked for that by having the meta group as its owner.
+    /// </summary>
     private async Task WatchKeysAsync()
     {
         var gone = new HashSet<string>(StringComparer.Ordinal);
@@ -180,7 +184,7 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     /// <summary>Null if the group has no leader, refuses the request, or does not answer in time.</summary>
     private async Task<T?> AskAsync<T>(GroupId group, Func<VirtualNode, Task<T>> request) where T : struct
     {
-        // The previous answer may have arrived in the middle of a node's turn.
+        // Wait briefly, because the previous response may have arrived in the middle of a worker iteration.
         await cluster.DelayAsync(TimeSpan.FromMicroseconds(100));
         if (cluster.LeaderOf(group) is not { } leader) return null;
         var answer = request(leader);

@@ -8,9 +8,9 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.QuorumLoss;
 
 /// <summary>
-/// Five nodes under lock and lease clients. Some nodes are cut off and fall behind, then two or three others are lost
-/// for good and the survivors take over while they crash at random. The Raft checks of the other worlds do not apply,
-/// because committed entries are lost on purpose.
+/// Simulates recovery from quorum loss on five nodes, with clients that use locks and leases. Some nodes are cut off
+/// and fall behind. Two or three other nodes are then lost permanently, and the survivors take over their groups while
+/// crashing at random. The Raft invariants are not checked, because committed entries are lost on purpose.
 /// </summary>
 internal sealed class QuorumLossRun : IDisposable
 {

@@ -58,7 +58,7 @@ internal sealed record ClusterShape
         var segment = 64 << (10 + random.Next(2));
         // The retained log is shorter than what a follower misses in a brief outage, which causes many snapshots.
         if (random.Chance(50)) lag = random.Between(2 << 10, 16 << 10);
-        // With the smallest log writes wait for checkpoints all the time.
+        // With the smallest WAL, writes constantly have to wait for checkpoints.
         var segments = seed % 16 == 0 ? 3L : 10L;
         return new ClusterShape
         {
@@ -74,7 +74,7 @@ internal sealed record ClusterShape
                 WalSegmentBytes = segment, WalTargetBytes = segments * segment, DiskReserveBytes = 1 << 20,
                 MoveBackAfter = TimeSpan.FromSeconds(2), ReplaceSilentAfter = TimeSpan.FromSeconds(8),
                 CheckpointsEachMap = seed % 4 == 3,
-                // At this rate, a build takes one step for every two records.
+                // At this rate, each step of an index build processes two records.
                 IndexBuildRecordsPerSecond = 100,
             },
         };

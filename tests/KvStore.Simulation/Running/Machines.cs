@@ -41,8 +41,8 @@ internal sealed class Machines(SimulationRun run)
     public bool IsCorrupt(VirtualNode node) => _corrupt.Contains(node.Id);
 
     /// <summary>
-    /// Reserves the node for the loss and replacement of its replicas. Returns false while replicas are already
-    /// missing.
+    /// Reserves the node for a fault that destroys its replicas, which are then rebuilt. Returns false if the cluster
+    /// cannot afford to lose them now.
     /// </summary>
     public bool TryBeginRepair(VirtualNode node)
     {
@@ -67,8 +67,8 @@ internal sealed class Machines(SimulationRun run)
         try
         {
             node.Start();
-            // The node treats an unreadable store as the corruption of one replica and starts, although this machine
-            // has lost power.
+            // If the machine loses power during the start, the node treats the unreadable store as one corrupt replica
+            // and starts anyway. That start must count as failed.
             if (node.Disk.IsStopped) throw new MachineStoppedException();
             run.Cluster.Trace.Line(() => $"node {node.Id} starts");
             CheckReplicas(node);

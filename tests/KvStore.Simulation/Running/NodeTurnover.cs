@@ -57,8 +57,8 @@ internal sealed class NodeTurnover(SimulationRun run)
     }
 
     /// <summary>
-    /// Returns a change that the removal needs first: reactivating a drained node for its replicas, or removing a dead
-    /// node.
+    /// Returns the next change of a node's state that the removal requires, or null if there is none. For example, a
+    /// drained node may have to be reactivated to receive the replicas, or a dead node may have to leave first.
     /// </summary>
     private ChangeClusterMap? MakeWayFor(VirtualNode leaving)
     {

@@ -29,7 +29,7 @@ internal sealed class RandomPolicies
         var configure = run.Cluster.Configure!;
         run.Cluster.Configure = options => configure(options) with
         {
-            // The faults abort many hand-offs, and the wait after them must fit into the liveness phase.
+            // The faults abort many hand-offs. A short backoff lets the retries finish within the liveness phase.
             BalancingPolicy = new() { Backoff = TimeSpan.FromMilliseconds(100) },
             Founders =
             [
@@ -67,7 +67,10 @@ internal sealed class RandomPolicies
     private bool IsAppliedOrRefused(ChangeClusterMap change) =>
         PolicyRules.Refusal(Map, change) is not null || ClusterMapChanges.Apply(Map, change).Map is null;
 
-    /// <summary>Nodes that join have no location of their own.</summary>
+    /// <summary>
+    /// Returns a change that assigns a region and a zone to a node that has joined without them, or null if every node
+    /// has a region.
+    /// </summary>
     private ChangeClusterMap? NextLocation() => Map.Nodes.FirstOrDefault(node => node.Region == "") is { Id: var id }
         ? new() { SetNodeLocation = new() { NodeId = id.Value, Region = _regions.RegionOf(id), Zone = $"z{id}" } }
         : null;

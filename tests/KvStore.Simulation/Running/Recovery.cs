@@ -54,7 +54,8 @@ internal sealed class Recovery(SimulationRun run)
     }
 
     /// <summary>
-    /// A majority of the nodes that holds a majority of each group; nodes with damaged files do not count.
+    /// Picks a majority of the nodes that also contains a majority of each group's replicas. Nodes with corrupt files
+    /// are never picked.
     /// </summary>
     private List<VirtualNode> PickMajority()
     {

@@ -51,7 +51,7 @@ internal sealed class Repairs(SimulationRun run)
         {
             if (!node.MayRun || !node.Node.Membership.AwaitsAdmission) return null;
             var (incarnation, place) = (node.Node.Identity.Incarnation, Map.Find(node.Id)!);
-            // The server forwards the response, unless another initial member has responded first.
+            // Deliver the response as the server would, unless another initial member has responded first.
             if (place.Incarnation.Span.SequenceEqual(incarnation.Span))
                 node.Node.Membership.ReplaceLostNode(place.LostReplica);
             return Replace(ByteString.CopyFrom(incarnation.Span));

@@ -137,7 +137,7 @@ internal sealed class SimulationRun : IDisposable
     /// <summary>Counts an event of a workload for the summary.</summary>
     public void Count(string what, long times = 1) => _counts[what] = _counts.GetValueOrDefault(what) + times;
 
-    /// <summary>The group that decides on a lock; null before any map is known.</summary>
+    /// <summary>Returns the group that owns the lock, or null if no cluster map is known yet.</summary>
     public GroupId? HomeOf(string name) => NewestMap()?.Resolve(KeyspaceId.System, LockKeys.KeyOf(name))?.Group;
 
     public RangeDescriptor? RangeOf(string key) =>

@@ -14,7 +14,10 @@ namespace KvStore.Simulation.Updates;
 /// </summary>
 internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 {
-    /// <summary>The first shop lies in one range. In the others, the counter precedes or follows the items.</summary>
+    /// <summary>
+    /// The keys of the first shop lie in one range. In the other two shops, the sequence counter is in a range before
+    /// or after that of the numbered items.
+    /// </summary>
     private readonly Shop[] _shops =
     [
         new(run.Findings, "k-shop/", "k-shop/", "k-shop/item/"),
@@ -56,7 +59,8 @@ internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 
     private async Task TradeAsync(SimulatedClient client)
     {
-        // Some clients send updates before the upgrade. They retry, and so arrive before all nodes know of it.
+        // Some clients start sending atomic updates before the cluster is upgraded. They keep retrying, so their
+        // updates arrive before all nodes know of the upgrade.
         var isEarly = client.Number % 4 == 0;
         while (!client.IsOver && !run.IsHalted)
         {

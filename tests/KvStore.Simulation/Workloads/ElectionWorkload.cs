@@ -16,7 +16,10 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
 {
     private const string Won = "campaigns won", Proclaimed = "proclamations", Refused = "of them refused",
         Asked = "questions who leads";
-    /// <summary>One in every CandidatesOf clients campaigns.</summary>
+    /// <summary>
+    /// The number of elections, and the share of clients that campaign: <c>Candidates</c> out of every
+    /// <c>CandidatesOf</c>.
+    /// </summary>
     private const int ElectionCount = 4, CandidatesOf = 2, Candidates = 1;
     private static readonly TimeSpan TimeToLiveMin = TimeSpan.FromSeconds(1), TimeToLiveMax = TimeSpan.FromSeconds(4),
         TimeToLiveAtLast = TimeSpan.FromSeconds(60);
@@ -117,7 +120,7 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
         await client.ThinkAsync();
     }
 
-    /// <summary>Null when there was no lease to campaign with.</summary>
+    /// <summary>Campaigns in an election with a new lease. Returns null if no lease could be granted.</summary>
     private async Task<Candidacy?> CampaignAsync(SimulatedClient client, LockCaller locks, ElectionCheck check,
         TimeSpan timeToLive)
     {

@@ -71,7 +71,8 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
     private RangeDescriptor? EtcdRange() => run.NewestMap()?.Ranges.FirstOrDefault(range => range.IsEtcd);
 
     /// <summary>
-    /// Like the Auth service, it proposes the whole record on the condition of the revision that it has read.
+    /// Changes a user as the Auth service does: it proposes the whole auth record, on condition that the record's
+    /// revision has not changed since it was read.
     /// </summary>
     private async Task ChangeUserAsync(SimulatedClient client, RangeDescriptor range)
     {
@@ -143,7 +144,8 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
             node.Node.Writes.Propose(batch);
             return (await batch.Done)[0];
         });
-        // A cluster that began without one of its initial members has an older version, and refuses the transaction.
+        // A cluster that was bootstrapped while an initial member was down has an older cluster version, and refuses
+        // this transaction.
         if (reply is not { IsAnswered: true, Answer.Status: CommandStatus.Ok }) return;
         run.Count("keys deleted and put at one revision");
         if (TransactionResponse.Parser.ParseFrom(reply.Answer.Response).Results[2].Get is not { Kvs: [{ Version: 1 }] })

@@ -38,6 +38,6 @@ internal enum FaultSource
     /// <summary>The plan of the seed.</summary>
     Plan,
 
-    /// <summary>Only the workload itself.</summary>
+    /// <summary>Only the faults that the workload injects itself.</summary>
     Workload,
 }

@@ -33,7 +33,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
 
     public async Task RunAsync(SimulatedClient client)
     {
-        // A keyspace that was created by a call without an answer is found in the map and used in the next round.
+        // If the creation of a keyspace gets no response, the next round finds the keyspace in the map and uses it.
         for (var name = $"tenant-{client.Number}"; !client.IsOver && !run.IsHalted; await client.ThinkAsync())
         {
             if ((run.NewestMap()?.FindKeyspace(name) ?? await CreateAsync(client, name)) is not { } keyspace) continue;

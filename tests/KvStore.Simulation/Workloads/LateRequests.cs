@@ -36,7 +36,8 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     public bool UsesNamedSessions { get; init; }
 
     /// <summary>
-    /// Whether each counter follows many spaces, so that the results of its increments are large and are soon shrunk.
+    /// Whether each counter's value is padded with many spaces. The results of its increments are then large, so the
+    /// session table soon has to shrink them.
     /// </summary>
     public bool HasLargeResults { get; init; }
 
@@ -65,7 +66,10 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         for (var i = 0; i < Keys.Length; i++) _counters[i].Finish(_final[i]);
     }
 
-    /// <summary>The favourite counter keeps the session alive in one group. The others get rare writes.</summary>
+    /// <summary>
+    /// Sends requests in one session. Most go to the favourite counter, which keeps the session alive in that counter's
+    /// group. The other counters are written only rarely.
+    /// </summary>
     private async Task UseSessionAsync(SimulatedClient client, SessionId session, CounterCheck favourite)
     {
         List<CounterCheck> written = [];
@@ -117,7 +121,10 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         return new() { Transaction = new() { Success = { new TransactionOperation { Put = put } } } };
     }
 
-    /// <summary>Makes one attempt. It acknowledges no result, so that every sequence number may be repeated.</summary>
+    /// <summary>
+    /// Sends one attempt of an increment. The request acknowledges no earlier result, so that every sequence number of
+    /// the session can still be retried.
+    /// </summary>
     private async Task<long?> SendAsync(SimulatedClient client, SessionId session, int sequence, string key)
     {
         var range = run.RangeOf(key)!;

@@ -25,7 +25,10 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
     /// <summary>The time for the messages and syncs of an election, and of the entry that expires leases.</summary>
     private static readonly TimeSpan Overhead = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(6);
-    /// <summary>The deadline lies somewhere between request and answer.</summary>
+    /// <summary>
+    /// The longest renewal round trip for which the summary reports how late a lease expired. The node restarts the TTL
+    /// at an unknown time between request and response, so a slower renewal leaves the deadline too uncertain.
+    /// </summary>
     private static readonly TimeSpan CertainMax = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(2);
     /// <summary>The polling interval, which limits how precisely an expiry is observed.</summary>

@@ -174,7 +174,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
                 new GroupCommand { RevokeLease = new RevokeLease { Lease = held.Id.Value } }, CallRetry.WhenRefused);
         if (!reply.IsAnswered) return;
         await RenewAsync(client, held);
-        // A key may have been in another group when the lease was revoked.
+        // If ranges move, a key may have been in another group at the revocation, so the check below does not apply.
         if (run.Options.MovesRanges) return;
         foreach (var key in held.Keys)
         {

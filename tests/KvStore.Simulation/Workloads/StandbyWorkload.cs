@@ -8,8 +8,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Each client is a follower that takes the standby over from the others, and writes keys with leases. A delayed or
-/// displaced write must not replace a newer one, no key may expire, and no lease may outlive its keys.
+/// Each client acts as a process that replicates into a standby cluster. It takes over from the other clients and
+/// writes keys with leases. A delayed write, or one from a client that has been superseded, must not overwrite a newer
+/// one. No key may expire, and no lease may outlive its keys.
 /// </summary>
 internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
 {
@@ -46,7 +47,8 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
 
     public async Task ReadAllAsync(SimulatedClient client)
     {
-        // A cluster that began without one of its initial members has a version without standbys.
+        // A cluster that was bootstrapped while an initial member was down has a version that does not support
+        // standbys.
         if (_acknowledged.Count == 0) return;
         if (await ClaimAsync(client, ClusterRoleKind.Promoting) is not { } fence)
         {

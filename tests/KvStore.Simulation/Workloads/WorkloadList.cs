@@ -8,7 +8,7 @@ namespace KvStore.Simulation.Workloads;
 /// <summary>All workloads. To add one, write its class and list it here.</summary>
 internal static class WorkloadList
 {
-    /// <summary>The seeds that run a workload when none is named.</summary>
+    /// <summary>Which seeds or options select a workload when the command line does not name it.</summary>
     private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups, AcrossGroupsWhenNamed }
 
     /// <summary>The name that selects all workloads across groups.</summary>
@@ -18,9 +18,9 @@ internal static class WorkloadList
     private const string WithCompression = "compression";
 
     /// <summary>
-    /// One in this many seeds runs the transactions, one the elections, and the rest the usual workloads. If every seed
-    /// ran all of them, each would have only one or two clients. No planted bug is pinned at the first two kinds of
-    /// seed.
+    /// Of every <c>SeedsInTurn</c> seeds, one runs the transaction workloads, one runs the election workloads, and the
+    /// rest run the usual workloads. If every seed ran all workloads, each would have only one or two clients. No
+    /// planted bug relies on a transaction seed or an election seed for its detection.
     /// </summary>
     private const ulong SeedsInTurn = 32, TransactionsAt = 12, ElectionsAt = 28;
 
@@ -82,7 +82,9 @@ internal static class WorkloadList
             .Where(each => !run.Options.MovesRanges || !NeedsFixedRanges(each.Name)).Select(each => each.Make(run))];
     }
 
-    /// <summary>These workloads follow ranges by their ids.</summary>
+    /// <summary>
+    /// Whether the workload refers to ranges by id, and therefore cannot run while ranges are split, moved or merged.
+    /// </summary>
     public static bool NeedsFixedRanges(string name) => name is "cross-restore" or "lease-deadlines" or "watch-progress";
 
     private static bool IsNamed(string name, Runs runs, string names) =>

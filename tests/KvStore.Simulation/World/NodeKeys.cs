@@ -13,7 +13,9 @@ internal sealed class NodeKeys(VirtualRandom random)
     private readonly List<MasterKey> _all = [];
     private MasterKey? _current;
 
-    /// <summary>The running node's directory, or null if that does not use encryption.</summary>
+    /// <summary>
+    /// The encrypted data directory of the running node, or null if the node does not use encryption.
+    /// </summary>
     public EncryptedDirectory? Opened { get; private set; }
 
     public IFileSystem Open(IFileSystem disk, string directory)

@@ -16,7 +16,8 @@ namespace KvStore.Simulation.World;
 internal sealed class VirtualCluster : IDisposable
 {
     /// <summary>
-    /// The limit on processes that are paused within a turn at the same time. Each one stays on the stack.
+    /// The maximum number of processes that can be paused inside a worker iteration at the same time. The limit is
+    /// needed because each paused process stays on the call stack.
     /// </summary>
     private const int NestingMax = 4;
 
@@ -34,7 +35,8 @@ internal sealed class VirtualCluster : IDisposable
     public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null, bool encrypts = false,
         VirtualCluster? beside = null)
     {
-        // Clusters that advance in turns must share the thread's context, so that each can run its continuations.
+        // Two clusters that run alternately on one thread must share its synchronization context, so that each can run
+        // its continuations.
         _context = beside?._context ?? new();
         SynchronizationContext.SetSynchronizationContext(_context);
         (Seed, Encrypts) = (seed, encrypts);
@@ -115,7 +117,7 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>If it is set, the nodes compress their log files.</summary>
     public MemoryStorage.CompressionCounts? Compression { get; init; }
 
-    /// <summary>Called after each turn of a worker.</summary>
+    /// <summary>Called after each iteration of a worker.</summary>
     public Action<VirtualNode, VirtualWorker>? IterationEnded { get; set; }
 
     /// <summary>Creates the observer of a node's replicas at its next start, or returns null for none.</summary>
@@ -140,7 +142,9 @@ internal sealed class VirtualCluster : IDisposable
         return Configure?.Invoke(options) ?? options;
     }
 
-    /// <summary>A value for <see cref="Configure"/> that gives all nodes ports of one address.</summary>
+    /// <summary>
+    /// A value for <see cref="Configure"/> that gives all nodes the same address with different ports.
+    /// </summary>
     public static NodeOptions OnOneMachine(NodeOptions options) =>
         options with
         {
@@ -182,7 +186,8 @@ internal sealed class VirtualCluster : IDisposable
     }
 
     /// <summary>
-    /// Runs the other processes while one is paused within a turn, until the time has passed or that process has died.
+    /// Runs the other processes while one is paused within a worker iteration, until the time has passed or that
+    /// process has died.
     /// </summary>
     public void RunAside(TimeSpan time, NodeLife standing)
     {
@@ -214,7 +219,9 @@ internal sealed class VirtualCluster : IDisposable
         task.GetAwaiter().GetResult();
     }
 
-    /// <summary>Runs a continuation, a due event or a random worker's turn. If there is none, time advances.</summary>
+    /// <summary>
+    /// Runs a continuation, a due event or an iteration of a random worker. If there is none, time advances.
+    /// </summary>
     private void Step()
     {
         if (_context.RunOne() || Clock.RunDue()) return;
@@ -225,7 +232,7 @@ internal sealed class VirtualCluster : IDisposable
             var (node, worker) = FindRunnable(Random.Next(runnable), now);
             Trace.Turn(node.Id, worker.Name);
             worker.RunTurn();
-            // A turn takes time, so that no two inputs of a loop have the same timestamp.
+            // An iteration takes time, so that no two inputs of a loop have the same timestamp.
             Clock.Advance(Clock.Now + TimeSpan.FromMicroseconds(1 + Random.Next(20)));
             IterationEnded?.Invoke(node, worker);
             return;

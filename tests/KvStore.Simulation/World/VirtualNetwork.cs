@@ -66,7 +66,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     public bool IsCut(NodeId from, NodeId to) => LinkOf(from, to).Cuts > 0;
 
-    /// <summary>Delays every frame of a link by that much more.</summary>
+    /// <summary>Sets an additional delay for every frame on a link.</summary>
     public void Slow(NodeId from, NodeId to, TimeSpan by) => LinkOf(from, to).Slowness = by;
 
     private Link LinkOf(NodeId from, NodeId to)

@@ -129,7 +129,7 @@ internal sealed class VirtualNode
         _whenThawed.Clear();
     }
 
-    /// <summary>Stops the process between two of its turns.</summary>
+    /// <summary>Stops the process between two worker iterations.</summary>
     public void Freeze(TimeSpan time)
     {
         var life = Life;
@@ -150,7 +150,9 @@ internal sealed class VirtualNode
         });
     }
 
-    /// <summary>Pauses the process within a turn, before its n-th next access to the clock, disk or network.</summary>
+    /// <summary>
+    /// Pauses the process within a worker iteration, before its n-th next access to the clock, disk or network.
+    /// </summary>
     public void PauseInside(int yields, TimeSpan time) => (_pauseAfterYields, _pause) = (yields, time);
 
     /// <summary>Runs an external event now, or after the process resumes if it is paused.</summary>

@@ -10,7 +10,7 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
 
     private MonotonicTime? _due;
     private bool _woken = true;
-    /// <summary>Whether the worker is paused within a turn while the rest of the simulation continues.</summary>
+    /// <summary>Whether the worker is paused within an iteration while the rest of the simulation continues.</summary>
     private bool _isInside;
 
     public string Name => worker.Name;
@@ -20,8 +20,8 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
     public bool IsBrief => worker.IsBrief;
 
     /// <summary>
-    /// The virtual time in nanoseconds from which the worker is runnable. It is never while the worker is idle or
-    /// blocked.
+    /// The virtual time in nanoseconds at which the worker becomes runnable. An idle or blocked worker has a value that
+    /// is never reached.
     /// </summary>
     public long RunnableFrom
     {
@@ -52,8 +52,8 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
         }
         catch (LifeEndedException)
         {
-            // The process was killed while it answered the callers of its failed node, so the worker must not run
-            // again.
+            // The node had failed, and its process was killed while it was answering the pending callers. The worker
+            // must not run again.
             _woken = false;
         }
         finally

@@ -6,7 +6,9 @@ namespace KvStore.Simulation.World;
 internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 {
     private readonly List<VirtualWorker> _workers = [];
-    /// <summary>The times are in one array, because the scheduler scans all of them before every turn.</summary>
+    /// <summary>
+    /// The times are in one array, because the scheduler scans all of them before every worker iteration.
+    /// </summary>
     private long[] _runnableFrom = new long[16];
     private int _clockVersion = clock.Version;
     private string? _stalled;
@@ -16,7 +18,7 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
     public IReadOnlyList<VirtualWorker> Workers => _workers;
     public bool IsStopped { get; private set; }
 
-    /// <summary>For each worker the virtual time in nanoseconds from which it is to run.</summary>
+    /// <summary>For each worker, the virtual time in nanoseconds at which it becomes runnable.</summary>
     public ReadOnlySpan<long> RunnableFrom
     {
         get
@@ -28,7 +30,7 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 
     /// <summary>
     /// Returns the number of runnable workers, and the time at which the next one becomes runnable. The scheduler calls
-    /// this before every turn, so the result is cached until a worker changes or that time arrives.
+    /// this before every worker iteration, so the result is cached until a worker changes or that time arrives.
     /// </summary>
     public (int Runnable, long Next) Count(long now)
     {

@@ -26,7 +26,7 @@ public sealed class KeyChangeTests
     {
         var (filled, initial) = (NewDisk(), new Workload());
         initial.Run(Start(filled, Settings[from], _random), Enumerable.Repeat(0, 4));
-        // At the quick size, the three cases interrupt different operations.
+        // A quick run skips some operations, so each of the three cases starts at a different offset.
         var (stop, isFinished) = (TestSize.Of(-to, 0), false);
         while (!isFinished)
         {

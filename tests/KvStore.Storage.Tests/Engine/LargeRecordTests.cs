@@ -60,7 +60,7 @@ public sealed class LargeRecordTests
             range.DeleteInterval(new KeyBounds("a"u8.ToArray(), default), new Revision(4), 0, (_, _, in _) => { });
             range.Publish(new Revision(4));
             range.Compact(new Revision(4));
-            // The new key takes the place that the deleted one had in the index.
+            // The new key reuses the index slot of the deleted key.
             Put(range, "c" + LongKey, "1", 5);
             Checkpoint(store, "");
             Assert.True(store.LogSweep.IsDue && store.Reclaim());
@@ -111,7 +111,7 @@ public sealed class LargeRecordTests
             Checkpoint(store, "");
         }
 
-        // Each of the four pieces begins a page, and the eighth byte has the valid flag.
+        // Each of the four pieces starts at a page boundary, and its eighth byte holds the valid flag.
         twins.FileSystem.Flip($"{twins.Directory}/store-1/hlog.log.0", (2 << 16) + 7, 0x01);
         Assert.Contains("lost the record of revision 2", Assert.Throws<StoreCorruptException>(twins.Open).Message,
             StringComparison.Ordinal);
@@ -148,7 +148,7 @@ public sealed class LargeRecordTests
         typeof(PiecewiseRecordStore).GetInterfaceMap(typeof(IRecordStore)).TargetMethods,
         method => Assert.Equal(typeof(PiecewiseRecordStore), method.DeclaringType));
 
-    /// <summary>Digits in which no two pieces are equal.</summary>
+    /// <summary>Returns random digits, so that no two pieces of a record are equal.</summary>
     private static string Text(int length) => new(new Random(length).GetItems<char>("0123456789", length));
 
     private static (string, string) Pair(KeyValue entry) =>

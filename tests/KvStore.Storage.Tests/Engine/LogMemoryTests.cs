@@ -115,7 +115,7 @@ public sealed class LogMemoryTests
         GC.KeepAlive(array);
     }
 
-    /// <summary>Pages that reclaim takes out of memory are used again.</summary>
+    /// <summary>Memory pages that reclamation frees are reused.</summary>
     [Fact]
     public void Records_of_a_store_with_an_odd_number_of_pages_are_there_after_passes_and_restarts()
     {

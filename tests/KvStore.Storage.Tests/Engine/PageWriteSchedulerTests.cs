@@ -51,7 +51,8 @@ public sealed class PageWriteSchedulerTests
         BlockingCollection<string> done = [];
         void Add(string page, bool mayWait = true) =>
             pages.Add(page[0], () => done.Add(page), () => done.Add($"{page} refused"), mayWait);
-        // The node writes pages in order, so a page that is not written before another store's page has been held back.
+        // Pages are written in order. If a page is still unwritten after a later page of another store, the scheduler
+        // has held it back.
         string Done()
         {
             other.Add(0, () => done.Add("."), () => { }, mayWait: true);

@@ -204,7 +204,7 @@ public sealed class PagedIndexTests
         for (var incarnation = 1UL; incarnation <= 8; incarnation++)
         {
             var range = store.CreateRange(new RangeIncarnation(incarnation));
-            // Every other range has too few keys for an ordinary sweep.
+            // Every second range has too few keys for an ordinary sweep.
             for (var write = 0; write < 2 * Keys; write++) Put(range, incarnation % 2 == 0 ? write % 10 : write);
             Settle(store, range);
         }

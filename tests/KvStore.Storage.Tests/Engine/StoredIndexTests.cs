@@ -73,7 +73,7 @@ public sealed class StoredIndexTests : IDisposable
     public void An_index_that_an_earlier_release_has_left_behind_is_not_trusted(bool isCatalogRenamed)
     {
         Write('a');
-        // The pages of these writes are indexed, but the log continues at the checkpoint and replaces them.
+        // These writes reach the stored index but no checkpoint, so the next start overwrites their log pages.
         using (var store = _twins.Open()) PutAll(store, 'x', Keys);
         var (stale, staleCatalog) = (IndexFiles(), Catalog);
         Write('b', keys: 7);

@@ -4,7 +4,7 @@ using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Checkpoints and copies of a range need only a bounded amount of further memory.</summary>
+/// <summary>Checkpoints and copies of a range need only a bounded amount of additional memory.</summary>
 public sealed class TransferMemoryTests
 {
     [Theory, InlineData(1), InlineData(5000)]

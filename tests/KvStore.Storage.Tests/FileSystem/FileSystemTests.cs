@@ -65,7 +65,7 @@ public sealed class FileSystemTests : IDisposable
     public void No_zeros_are_written_ahead_during_a_bulk_load()
     {
         using IFile file = Make("platform").Open(_root + "/a", FileOpen.CreateNew);
-        // The zeros ahead of a write would use up the remaining fresh space.
+        // If zeros were written ahead of this write, they would use up the rest of the preallocated space.
         file.Allocate(384 << 10);
         file.WriteAt(new byte[256 << 10], 0);
         int at = 256 << 10;

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace KvStore.Storage.Tests.FileSystem;
 
 /// <summary>
-/// Looks at the page cache without reading. Even a read that does not wait starts the disk, and succeeds if its thread
-/// is preempted until the page has arrived.
+/// Inspects the page cache without reading the file. Even a non-blocking read starts disk I/O, and would succeed if its
+/// thread were preempted until the page had arrived.
 /// </summary>
 internal static partial class PageCache
 {

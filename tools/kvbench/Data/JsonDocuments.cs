@@ -10,7 +10,9 @@ internal static class JsonDocuments
 {
     public const int UsualBytes = 900;
 
-    /// <summary>The smallest document, and the room for the longest item together with an empty note.</summary>
+    /// <summary>
+    /// The minimum size of a document, and the space that the longest item needs together with an empty note.
+    /// </summary>
     private const int BytesMin = 640, ItemBytesMax = 128;
 
     // In the templates, # stands for a digit, ^ for a digit above 0, % for a hexadecimal digit and * for a word.

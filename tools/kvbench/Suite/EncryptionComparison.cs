@@ -15,7 +15,10 @@ internal sealed class EncryptionComparison(Workspace workspace)
 
     private readonly SuiteOptions _options = workspace.Options;
 
-    /// <summary>The puts come last, because the two nodes receive different numbers of them.</summary>
+    /// <summary>
+    /// The rows in the order of their measurement. The puts come last, because the two nodes complete different numbers
+    /// of puts and then no longer hold the same data.
+    /// </summary>
     private enum Row { Space, Gets, Restart, Puts }
 
     /// <exception cref="BenchException">A row failed or missed its target.</exception>

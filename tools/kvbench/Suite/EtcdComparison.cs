@@ -38,12 +38,12 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
             _measurements.Run(ours.Target("session"), operation, callers);
             _measurements.Run(ours.Target("unary"), operation, callers);
             if (dotNext is not null) _measurements.Run(dotNext.AwaitLeader(), operation, callers);
-            // This keeps as many puts in flight as our callers do.
+            // This keeps as many puts in flight on etcd as the callers do on KvStore.
             if (etcd is not null && operation == "put" && callers >= Loads.PutsPerTransaction)
                 _measurements.Run(etcd, "txn64", callers / Loads.PutsPerTransaction);
         }
         if (etcd is null) return;
-        // etcd is fastest with far more puts in flight.
+        // etcd reaches its highest throughput with far more puts in flight, so that case is measured too.
         _measurements.Run(etcd, "txn64", 64);
         foreach (var callers in _options.Callers) _measurements.Run(etcd, "get", callers, "after puts");
     }

@@ -1,9 +1,9 @@
 namespace KvStore.Bench.Suite;
 
 /// <summary>
-/// The ratios to etcd that every change must keep. Each is about two thirds of the median of full runs, so that noise
-/// cannot miss it. <see cref="CheckoutComparison"/> catches smaller regressions. Other releases of
-/// etcd have other rates, so against them only a failed measurement misses its floor.
+/// The minimum ratios to etcd ("floors") that every change must maintain. Each is about two thirds of the median of
+/// full runs, so that noise does not cause a failure. <see cref="CheckoutComparison"/> catches smaller regressions. The
+/// floors apply to one reference release of etcd. With any other release, only a failed measurement counts as a miss.
 /// </summary>
 internal sealed class Floors
 {
@@ -40,7 +40,9 @@ internal sealed class Floors
         };
     }
 
-    /// <summary>Takes the ratios of all floors that apply to a run with these leaders and callers.</summary>
+    /// <summary>
+    /// Records the measured ratio for each floor that applies to this leader placement and these numbers of callers.
+    /// </summary>
     public void Add(BenchTable table, LeaderPlacement leaders, int[] callers, string? etcdVersion)
     {
         if (etcdVersion is null) return;

@@ -1,6 +1,6 @@
 namespace KvStore.Bench.Suite;
 
-/// <summary>The value is the number of nodes that lead groups.</summary>
+/// <summary>How the group leaders are distributed. Each value is the number of nodes that lead groups.</summary>
 internal enum LeaderPlacement
 {
     One = 1,

@@ -68,7 +68,9 @@ internal sealed class ReferenceCluster : IServers, IDisposable
         ]));
     }
 
-    /// <summary>Only the leader of these nodes answers, so each node is a separate candidate.</summary>
+    /// <summary>
+    /// Starts the DotNext nodes. Only their leader answers, so each endpoint is tried separately to find it.
+    /// </summary>
     public static ReferenceCluster StartDotNext(Workspace workspace) =>
         new(workspace, "dotnext", Workspace.Endpoints(workspace.Options.DotNextPort).Split(','),
             (id, data) => new Command(workspace.Checkout.DotNextPeer, id, workspace.Options.DotNextPort - 1, data));

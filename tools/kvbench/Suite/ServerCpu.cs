@@ -9,7 +9,10 @@ namespace KvStore.Bench.Suite;
 /// </summary>
 internal static class ServerCpu
 {
-    /// <summary>The position of <c>utime</c> after the name in /proc/PID/stat, and its unit.</summary>
+    /// <summary>
+    /// The index of <c>utime</c> among the fields that follow the process name in /proc/PID/stat, and the length of the
+    /// clock tick in which it is counted.
+    /// </summary>
     private const int FirstTimeField = 11, MillisecondsPerTick = 10;
 
     /// <summary>Includes the children that have exited, such as those that rewrite Valkey's log.</summary>

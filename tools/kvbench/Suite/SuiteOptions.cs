@@ -180,7 +180,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         return options;
     }
 
-    /// <exception cref="UsageException">The benchmark is combined with another, or a foreign option.</exception>
+    /// <exception cref="UsageException">The arguments select two benchmarks, or an option of another one.</exception>
     private static TargetSuite? SelectSuite(string[] args)
     {
         if (Array.Find(TargetSuite.All, each => args.Contains($"--{each.Name}")) is not { } suite)

@@ -2,7 +2,9 @@ using KvStore.Bench.Data;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>The selected rows and sizes of a <see cref="TargetSuite"/>, which defines the sizes that it has.</summary>
+/// <summary>
+/// The rows and the numeric options ("sizes") that the command line selects for a <see cref="TargetSuite"/>.
+/// </summary>
 internal sealed class TargetOptions
 {
     private readonly TargetSuite _suite;

@@ -12,8 +12,8 @@ using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 /// <summary>
-/// Random splits, moves, merges and aborts run among writes, retries, compactions, restarts, Raft snapshots and late
-/// steps. Every key must keep its owner, its revisions, its history and the results of its writes.
+/// Random splits, moves, merges and aborts run among writes, retries, compactions, restarts, Raft snapshots and delayed
+/// hand-off steps. Every key must keep its owner, its revisions, its history and the results of its writes.
 /// </summary>
 public sealed class HandOffModelTests
 {

@@ -7,7 +7,9 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
-/// <summary>The revisions that one merge has skipped, after the range is split and merged again.</summary>
+/// <summary>
+/// Tests what happens to the revisions that a merge has skipped when the range is later split and merged again.
+/// </summary>
 public sealed class RepeatedMergeTests : IDisposable
 {
     private readonly HandOffHarness _cluster = new(ClusterFeature.CompleteHandOffs.Version);

@@ -65,7 +65,9 @@ public sealed class UnchangedSinceTests : IDisposable
         Assert.InRange(steps, 1, 100);
     }
 
-    /// <summary>A reader on one replica keeps tombstones in its index that the other replica has dropped.</summary>
+    /// <summary>
+    /// An open reader makes one replica keep tombstones in its index that the other replica has already dropped.
+    /// </summary>
     [Fact]
     public void It_agrees_with_a_list_of_writes_and_counts_the_same_steps_on_every_replica()
     {

@@ -32,7 +32,7 @@ public sealed class UpdateWorkTests
         var document = $$"""{"a":{{value}},"z":[0,1]}""";
         var moves = string.Join(',', Enumerable.Repeat("""{"op":"move","from":"/z/0","path":"/z/-"}""", 14));
 
-        // Each move follows two paths.
+        // Each JSON Patch move resolves two paths, "from" and "path", so it needs two passes.
         Check(Update.Patch($"[{moves}]"), passesMax: 1 + 14 * 2, copiesMax: 6);
         Check(Update.Merge("""{"b":1}"""), passesMax: 2, copiesMax: 7);
         Check(Update.Merge(document), passesMax: 6, copiesMax: 17);

@@ -14,7 +14,10 @@ namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 public sealed class AgeingTests : IAsyncLifetime
 {
     private const int Generations = 3;
-    /// <summary>Longer than the hour for which tokens, certificates, history and the tests' leases last.</summary>
+    /// <summary>
+    /// The time by which a test ages the cluster. It exceeds the one-hour lifetime of tokens, certificates, history and
+    /// the tests' leases.
+    /// </summary>
     private static readonly TimeSpan Generation = TimeSpan.FromMinutes(63);
     private static readonly KvHistoryHold Hold = new("ageing", Log: 1, Run: 1);
     private readonly AgeingCluster _cluster = new();
@@ -89,7 +92,7 @@ public sealed class AgeingTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Verifies that a generation is long enough: anything that was not renewed during it is refused.
+    /// Verifies that <see cref="Generation"/> is long enough: anything that was not renewed in that time is refused.
     /// </summary>
     private async Task AssertExpiredAsync(GrpcChannel expiring, string token, ulong lease)
     {

@@ -6,7 +6,9 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
-/// <summary>Client sessions expire on a real node, and its errors let every SDK release continue.</summary>
+/// <summary>
+/// Client sessions expire on a real node, and every SDK release can recover from the errors that the node returns.
+/// </summary>
 public sealed class SessionExpiryTests : IAsyncLifetime
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("a");

@@ -1,6 +1,9 @@
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>The snippets of docs/guide/recipes.md are copied in RecipeSnippets, and do what they say.</summary>
+/// <summary>
+/// Checks that RecipeSnippets has copies of the snippets in docs/guide/recipes.md, and that these behave as the page
+/// describes.
+/// </summary>
 [Collection(RecipeNode.Name)]
 public sealed class RecipePageTests(SingleNode node)
 {

@@ -50,7 +50,7 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         Assert.Equal(0, await new KvSemaphore(_client, "s", 2).CountHeldAsync());
         Assert.Equal(0, await stream.ConsumeBatchAsync("g", (_, _) => Task.CompletedTask));
 
-        // The node asks for a pause of 1 s, so this call ends with the first refusal or its retry.
+        // The node asks for a retry delay of 1 s, so this call fails with the first refusal or that of a retry.
         var refusal = await Assert.ThrowsAnyAsync<KvException>(async () =>
             await _client.PutAsync("a", "1", new KvWriteOptions { Timeout = TimeSpan.FromSeconds(3) }));
         Assert.Equal(KvErrorReason.DiskFull, refusal.Reason);
@@ -197,7 +197,9 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         public override long GetTimestamp() => base.GetTimestamp() + (long)(Ahead.TotalSeconds * TimestampFrequency);
     }
 
-    /// <summary>Reports a wait that exceeds the backoff of calls, and is shorter than their timeouts.</summary>
+    /// <summary>
+    /// Signals when a timer is set for longer than the retry backoff of calls, but shorter than their timeouts.
+    /// </summary>
     private sealed class RecordedPauses : TimeProvider
     {
         public TaskCompletionSource Slow { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -115,7 +115,7 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
         Assert.Equal(Midnight.AddHours(1), await _scheduler.ScheduleAsync("report", Hourly, "new payload"));
         await run.CompleteAsync();
 
-        // A client with a slow clock does not bring the completed occurrence back.
+        // A client whose clock is behind must not schedule the completed occurrence again.
         _clock.Now = Midnight;
         Assert.Equal(Midnight.AddMinutes(90),
             await _scheduler.ScheduleAsync("report", KvSchedule.Cron("*/30 * * * *")));

@@ -133,7 +133,9 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         await UntilRefusedAsync(EtcdError.InvalidAuthToken, () => bob.Data.PutAsync("bob/key"));
     }
 
-    /// <summary>Tries every way to put a key that the caller may write on a lease with another user's keys.</summary>
+    /// <summary>
+    /// Tries every way to attach a key that the caller may write to a lease that holds another user's keys.
+    /// </summary>
     private async Task CheckCannotAttachAsync(string key, long lease)
     {
         var put = new PutRequest { Key = Bytes(key), Lease = lease };

@@ -75,7 +75,10 @@ public sealed class EtcdWatchTests(EtcdNode node) : IClassFixture<EtcdNode>, IDi
         Assert.Equal(kept, Assert.Single(await _stream.EventsAsync(1)).Kv.ModRevision);
     }
 
-    /// <summary>Some clients resume after the revision of a header, so it must not pass an unsent event.</summary>
+    /// <summary>
+    /// Some clients resume a watch after the revision in a response header, so that revision must be lower than that of
+    /// every unsent event.
+    /// </summary>
     [Fact]
     public async Task The_header_of_a_watch_that_catches_up_stays_below_the_next_event()
     {

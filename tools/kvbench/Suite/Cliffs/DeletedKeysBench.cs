@@ -51,7 +51,7 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
         await store.FillAsync(keys with { Count = keys.Count + 1 }, ValueBytes, workspace.Interrupted);
         await delete(keys, workspace.Interrupted);
         new Measurements(workspace).AwaitQuietDisk();
-        // Cold nodes would make the prefix without deleted keys look expensive.
+        // Warm up first. Otherwise the reads of the prefix without deleted keys would look too expensive.
         await ReadFirstAsync(store, servers, _clean);
         List<Cost> rounds = [];
         while (rounds.Count < _options.Rounds)

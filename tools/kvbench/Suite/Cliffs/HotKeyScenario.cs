@@ -30,8 +30,8 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
     public int? SeparateSpeedupMin { get; private init; }
 
     /// <summary>
-    /// Whether each success reads the keys in the client first. Without shared commits, the callers then take turns of
-    /// one round trip each, and can at best keep the rate of one caller.
+    /// Whether each successful operation first reads the keys in the client. Without shared commits, the callers then
+    /// run one at a time with one round trip each, so together they are at best as fast as a single caller.
     /// </summary>
     public bool ReadsInClient { get; private init; }
 

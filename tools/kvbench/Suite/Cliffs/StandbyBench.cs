@@ -67,7 +67,7 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
         var load = await LoadDriver.RunClosedAsync(() => PutAsync(sites.Client), Callers,
             Task.Delay(_loadTime / 2, workspace.Interrupted));
         var end = DateTimeOffset.UtcNow;
-        // The backup stores the last writes meanwhile, so that the standby then runs alone.
+        // Let the backup store the last writes first, so that it does not compete with the standby's catch-up.
         await Task.Delay(TimeSpan.FromSeconds(4), workspace.Interrupted);
         var clock = Stopwatch.StartNew();
         using var follower = Follow(sites);
@@ -109,7 +109,9 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
 
     private Background Follow(Sites sites) => new(sites.Standby.Kvctl("standby", "run", _location));
 
-    /// <summary>Waits twice, because the standby is behind by the duration of the first wait.</summary>
+    /// <summary>
+    /// Waits twice, because after the first wait the standby still lags by the time that this wait took.
+    /// </summary>
     private async Task CatchUpAsync(Sites sites, Background follower)
     {
         await AwaitAsync(sites, follower, DateTimeOffset.UtcNow);

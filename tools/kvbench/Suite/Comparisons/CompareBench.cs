@@ -118,7 +118,9 @@ internal sealed class CompareBench(Workspace workspace, TargetOptions options)
         return results;
     }
 
-    /// <summary>As in Kubernetes, a watch receives every update.</summary>
+    /// <summary>
+    /// Measures the update rate of the etcd API while a watch receives every update, as in Kubernetes.
+    /// </summary>
     private async Task<TargetResult> MeasureUpdateRateAsync(ComparedStores stores)
     {
         var target = RatioTarget.Rate($"etcd API updates on all nodes, against {_etcd ?? "etcd"}", 2.6);

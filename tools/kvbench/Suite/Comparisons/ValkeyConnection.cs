@@ -31,9 +31,9 @@ internal sealed class ValkeyConnection : IDisposable
     }
 
     /// <summary>
-    /// Returns when the primary and that many replicas have synced the write. A replica that is asked for its position
-    /// together with the write answers before it syncs, and reports again only after a second. <c>WAIT</c> receives
-    /// that early answer, so that <c>WAITAOF</c> asks after the sync.
+    /// Returns when the primary and the given number of replicas have synced the write. If a replica is asked for its
+    /// offset together with the write, it answers before it syncs, and reports again only a second later. <c>WAIT</c>
+    /// consumes that early answer, so that <c>WAITAOF</c> asks again after the sync.
     /// </summary>
     public async ValueTask PutAsync(string key, string value, int replicas = 1)
     {

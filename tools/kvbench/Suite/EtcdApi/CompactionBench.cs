@@ -47,7 +47,10 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
             + $"{TargetMilliseconds} ms | {(during.Longest <= TargetMilliseconds ? "yes" : "no")} |");
     }
 
-    /// <summary>Half of the callers get and half update. They never rest, so they miss no pause.</summary>
+    /// <summary>
+    /// Half of the callers send gets and half send updates. They run without a break, so they observe every pause of
+    /// the node.
+    /// </summary>
     private static Task<LoadResult> ProbeAsync(ObjectStore objects, Task end) => objects.RepeatAsync(
         (caller, index) => caller % 2 == 0 ? objects.GetAsync(caller, index) : objects.UpdateAsync(caller, index),
         Probes, end);

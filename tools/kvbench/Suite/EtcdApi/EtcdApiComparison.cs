@@ -8,7 +8,10 @@ internal sealed class EtcdApiComparison(Workspace workspace)
 
     private readonly SuiteOptions _options = workspace.Options;
     private readonly List<(Store Store, Load Load, int Callers, LoadResult Result)> _results = [];
-    /// <summary>The peak resident memory of the largest node, through the writes and lists of the large list.</summary>
+    /// <summary>
+    /// For each store, the highest peak resident memory of any node, measured after the objects of the large list have
+    /// been written and listed.
+    /// </summary>
     private readonly Dictionary<Store, long> _peakBytes = [];
 
     private enum Store { Etcd, KvStore }

@@ -22,7 +22,10 @@ internal sealed class KvUserTable(IServers servers, IKvKeyspace keyspace) : IUse
     public async ValueTask InsertAsync(UserRecord user) =>
         await keyspace.PutAsync(UserRecord.Prefix + user.Id, (KvBytes)user.Json);
 
-    /// <summary>Puts a record and two keys like its entries in one range, under a prefix without an index.</summary>
+    /// <summary>
+    /// The baseline for an indexed insert. It writes a record and two keys that imitate its index entries, all in one
+    /// range and under a prefix without an index.
+    /// </summary>
     public async ValueTask InsertByHandAsync(UserRecord user) => await keyspace.Transaction().Then(
         KvOperation.Put($"plain/r{user.Id}", user.Json), KvOperation.Put($"plain/e{user.Email}", user.Id),
         KvOperation.Put($"plain/c{user.City}/{user.Id}", user.Id)).CommitAsync();

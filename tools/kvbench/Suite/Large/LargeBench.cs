@@ -31,7 +31,10 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
         _ => await MeasureBulkAsync(),
     };
 
-    /// <summary>With a quarter of the keys, the record memory and the history are already full.</summary>
+    /// <summary>
+    /// Measures the node's memory with a quarter of the keys and with all of them. The record memory and the history
+    /// are already full at the first measurement.
+    /// </summary>
     private async Task<TargetResult> MeasureMemoryAsync()
     {
         await using var node = await StartAsync(SmallValueBytes, []);

@@ -105,7 +105,10 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
         cluster.Dispose();
     }
 
-    /// <summary><c>kvctl local up</c> waits for 30 s, and continues to wait for the same process if repeated.</summary>
+    /// <summary>
+    /// Runs <c>kvctl local up</c>, which waits up to 30 s for the node. Running it again continues to wait for the same
+    /// process.
+    /// </summary>
     private bool TryStart(Stopwatch clock)
     {
         try

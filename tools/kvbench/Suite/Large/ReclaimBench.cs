@@ -11,7 +11,10 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
 {
     private const int Reclamations = 2, ValueBytes = 100, KeysPerLoad = 1000, Loaders = 16, PutsPerSecond = 200;
 
-    /// <summary>Two reclamations need about three overwrites per key and per revision of the default history.</summary>
+    /// <summary>
+    /// The benchmark fails after <c>OverwritesPerKeyMax</c> × (keys + <c>HistoryRevisions</c>) overwrites. Two
+    /// reclamations normally need a factor of about three.
+    /// </summary>
     private const long OverwritesPerKeyMax = 10, HistoryRevisions = 1_000_000;
 
     private static readonly RecordSet Records = new(ValueBytes, RecordSet.OneRange) { Order = KeyOrder.Ascending };
@@ -32,7 +35,7 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
         };
         await Parallel.ForAsync(0, Loads, options, (number, _) => LoadAsync(client, number));
 
-        // Random runs of keys leave live records in every file, which the node has to copy.
+        // Overwriting random blocks of keys leaves live records in every file, which the node has to copy.
         var reclaimed = AwaitReclamationsAsync();
         var results = await Task.WhenAll(
             LoadDriver.RunOpenAsync(async () => await client.PutAsync("v", _value), PutsPerSecond, reclaimed),

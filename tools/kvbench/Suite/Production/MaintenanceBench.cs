@@ -182,7 +182,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         }
     }
 
-    /// <summary>With spread leaders, another node leads the group with the next id.</summary>
+    /// <summary>
+    /// Moves the bulk range to the group with the next id, which another node leads when the leaders are spread.
+    /// </summary>
     private async Task MoveRangeAsync()
     {
         var (range, group) = await FindBulkAsync();

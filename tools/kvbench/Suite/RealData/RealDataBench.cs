@@ -15,7 +15,7 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
     private const int CacheKeys = 100_000_000, CacheMebibytes = 4096, Callers = 64, SmallValueBytes = 100;
     private const int MemoryMebibytesMin = 512, FullRecordMebibytes = 256, RecordMebibytesMin = 16;
 
-    /// <summary>A memory limit whose record cache holds <see cref="JsonGigabytes"/>.</summary>
+    /// <summary>A node memory limit at which the record cache can hold <see cref="JsonGigabytes"/> of data.</summary>
     private const int FittingMebibytes = 8192;
 
     /// <summary>Each log has one unfinished file, which is not compressed, so these records share one log.</summary>
@@ -104,7 +104,9 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
         return _filled;
     }
 
-    /// <summary>Returns the memory limit of a node that has <paramref name="full"/> MiB in a full run.</summary>
+    /// <summary>
+    /// Scales a memory limit to the size of this run. <paramref name="full"/> is the limit in MiB for a full-size run.
+    /// </summary>
     private int MemoryMebibytes(int full) => Math.Max(MemoryMebibytesMin, (int)(full * options.Fraction));
 
     /// <summary>Returns the settings of such a node. Balancing is off, because moves would copy the records.</summary>

@@ -10,8 +10,8 @@ internal static class ZipfianBench
     public static async Task<TargetResult> MeasureAsync(Workspace workspace, LargeNode node, int memoryMebibytes)
     {
         var rate = 0.0;
-        // A cache that is still filling improves with the logarithm of the gets. Passes of equal length would soon
-        // differ by less than their noise, so each pass lasts a quarter of the time before it.
+        // While the cache is filling, its hit rate grows with the logarithm of the number of gets. Passes of equal
+        // length would soon differ by less than the noise, so each pass lasts a quarter of the time elapsed so far.
         var (diskReads, hasSettled) = await CacheWarmUp.RunAsync(workspace, nodes: 1, async elapsed =>
         {
             var gets = await node.MeasureGetsAsync(Math.Max(workspace.Options.Seconds, elapsed.TotalSeconds / 4));

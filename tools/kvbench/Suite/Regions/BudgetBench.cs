@@ -15,7 +15,9 @@ internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, 
     private const double Factor = 1.15, AllowanceMilliseconds = 3;
     private static readonly TimeSpan RoundTrip = RegionLayout.Distant.RoundTrip;
 
-    /// <summary>Keeps the samples of a fast operation from becoming a load of their own.</summary>
+    /// <summary>
+    /// The pause between samples, so that measuring a fast operation does not put the cluster under load.
+    /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan HangAfter = TimeSpan.FromSeconds(60);
 

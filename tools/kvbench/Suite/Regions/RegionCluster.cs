@@ -92,13 +92,13 @@ internal sealed class RegionCluster : IAsyncDisposable
     private async Task PrepareAsync()
     {
         var map = await MapAsync();
-        // Locks follow the keyspace "system". With one policy for all keyspaces, no range has to change its group.
+        // Locks are placed with the keyspace "system". If all keyspaces have the same policy, no range has to move.
         var policy = new KvPlacement { LeaderRegions = [RegionLayout.Home], Survive = KvSurvivalGoal.Region };
         await Task.WhenAll(map.Keyspaces.Select(each => Admin.Keyspaces.PlaceAsync(each.Name, policy, _interrupted)));
         await WaitForAsync("the placement policy", async () =>
             (await Admin.Keyspaces.ListAsync(_interrupted))
                 .All(status => status is { Keyspace.Placement: not null, PlacementViolation: null }));
-        // The nodes size their windows by the round trips, which they know a few seconds after the start.
+        // The nodes size their flow-control windows by the round-trip times, which take a few seconds to measure.
         await WaitForAsync("the nodes to measure their round trips", async () =>
             (await StatusOfAsync(map.Nodes)).All(status => status.RoundTrips.Count == map.Nodes.Count - 1));
         map = await MapAsync();

@@ -11,7 +11,9 @@ internal sealed class RecordTable(IStore store, IServers servers)
     private const int FieldBytes = 100, RecordBytes = 10 * FieldBytes, ScanLengthMax = 100, Loaders = 64;
     private readonly Lock _lock = new();
 
-    /// <summary>The inserts that were acknowledged before an insert with a lower number.</summary>
+    /// <summary>
+    /// The numbers of the inserts that were acknowledged while an insert with a lower number was still pending.
+    /// </summary>
     private readonly HashSet<long> _early = [];
 
     /// <summary>Every record with a number below <see cref="_stored"/> exists.</summary>
