@@ -8,7 +8,7 @@ RUN dotnet publish src/KvStore.Server -c Release --use-current-runtime -p:Publis
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 COPY --from=build /server/KvStore.Server /kvctl/kvctl /source/config/container/dotnet /opt/kvstore/bin/
-COPY --from=build /source/LICENSE /source/THIRD-PARTY-NOTICES.md /usr/share/doc/kvstore/
+COPY --from=build /source/LICENSE /source/THIRD-PARTY-NOTICES.md /kvctl/LibraryNotices.txt /usr/share/doc/kvstore/
 COPY --from=build /usr/share/dotnet/LICENSE.txt /usr/share/dotnet/ThirdPartyNotices.txt /usr/share/doc/kvstore/dotnet/
 RUN chmod 755 /opt/kvstore/bin/dotnet && mkdir -m 700 /data && chown $APP_UID /data
 USER $APP_UID
