@@ -120,6 +120,22 @@ public sealed class NearestReplicaTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_watch_does_not_return_at_once_to_the_replica_that_sent_it_nothing()
+    {
+        // The leader gets the first attempt. It ranks second, so the rotation would give it the second attempt too.
+        var frozen = _links[Group.Leader - 1];
+        (frozen.RoundTrip, _links[Group.Leader % 3].RoundTrip) = (Middle, Far);
+        frozen.WatchesWaitFor = new TaskCompletionSource().Task;
+        foreach (var link in _links) link.IsLagging = true;
+        await using var watch = _client.WatchAsync(KvRange.Single(Key),
+            new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }).GetAsyncEnumerator();
+
+        Assert.True(await watch.MoveNextAsync());
+
+        Assert.Equal(1, frozen.WatchStreams);
+    }
+
+    [Fact]
     public async Task A_read_replica_serves_reads_and_watches()
     {
         (_links[0].RoundTrip, _links[1].RoundTrip) = (Far, Far);

@@ -44,7 +44,8 @@ def a_watch_leaves_a_frozen_node_for_another(stage: Stage) -> None:
     stage.proxy.freeze(before[-1])
     stage.rival.put(key, "value")
     assert kv.next_change(key)[2] == "value"
-    assert stage.proxy.nodes_of(watch_of(key))[len(before)] != before[-1]
+    # No request follows if the freeze has interrupted a move to a nearer node, because the watch then stays.
+    assert stage.proxy.nodes_of(watch_of(key))[len(before) :][:1] != before[-1:]
 
 
 @scenario()

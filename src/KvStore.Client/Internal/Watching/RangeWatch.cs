@@ -23,6 +23,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// <summary>False until a watch without a start revision is established.</summary>
     private bool _hasRevision = revision is not null;
     private bool _followsFailure;
+    /// <summary>The node that the next attempt avoids because it has stopped sending updates, or 0.</summary>
+    private ulong _unresponsiveNode;
     /// <summary>Whether other parts watch keys of the same range, as they do after a merge.</summary>
     private bool _sharesRange;
     /// <summary>The last buffered item, if it is a bookmark.</summary>
@@ -204,12 +206,15 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             session.Parts.Split(this,
                 new RangeWatch(session, dispatcher, rest, _hasRevision ? Revision : null) { IsInitial = IsOpening });
         }
-        return PlaceOf(route, attempts);
+        var place = PlaceOf(route, attempts, _unresponsiveNode);
+        _unresponsiveNode = 0;
+        return place;
     }
 
-    private WatchRoute? PlaceOf(RangeRoute route, int attempts)
+    private WatchRoute? PlaceOf(RangeRoute route, int attempts, ulong avoidedNode = 0)
     {
         var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
+        if (node == avoidedNode && node != 0) node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + 1);
         return dispatcher.Paths.To(route.Group, node, attempts) is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
@@ -256,6 +261,7 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
                     $"{attempt.Place.Connection.Address}: the watch received no update for "
                     + $"{FailureTranslation.Seconds(limit)}");
                 attempt.CloseSilentRelay(limit, silence);
+                _unresponsiveNode = attempt.Place.Node;
                 return new WatchOutcome(silence);
             }
         }
