@@ -245,10 +245,22 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("txn", "\nput quoted 'a\r1'\n", "a\r1")]
     [InlineData("shell", "put quoted 'b\r1'\n", "b\r1")]
     [InlineData("shell", "# A lone \" or ' mark.\rput quoted it's\rput quoted \"c\\\"\r1\"\r", "c\"\r1")]
+    [InlineData("txn", "value(quoted)='a '\r\r\rput quoted d\r", "d")]
+    [InlineData("shell", "put quoted f('a\rput quoted a='b\rput quoted e\r", "e")]
     public async Task A_carriage_return_in_a_quoted_value_is_data(string command, string script, string value)
     {
         await CliRun.OfBytesAsync([command], node.Endpoint, Encoding.UTF8.GetBytes(script));
         Assert.Equal(value + "\n", (await CliRun.OfAsync(["get", "quoted"], node.Endpoint)).Output);
+    }
+
+    [Theory]
+    [InlineData("txn")]
+    [InlineData("shell")]
+    public async Task A_comment_does_not_hide_commands_in_a_script_with_mixed_line_ends(string command)
+    {
+        var run = await CliRun.OfBytesAsync([command], node.Endpoint, "\n# A comment.\rput hidden 1\n"u8.ToArray());
+        Assert.Equal((int)ExitCode.Usage, run.ExitCode);
+        Assert.Contains("mixed line ends", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -14,10 +14,11 @@ internal sealed class ShellSession(ParseResult started, CliConsole console) : ID
     /// <summary>Returns the line's exit code, or null if the line ends the shell.</summary>
     public async Task<int?> RunAsync(string line, CancellationToken cancellationToken)
     {
-        if (line.TrimStart() is "" or ['#', ..]) return (int)ExitCode.Ok;
         using var inner = console.ForShellCommand();
         try
         {
+            if (string.IsNullOrWhiteSpace(line) || ScriptTokens.IsComment(line, ShellCommand.Name))
+                return (int)ExitCode.Ok;
             var tokens = ScriptTokens.Read(line, ScriptTokens.OperatorMode.PartOfWords, ShellCommand.Name);
             string[] words = [.. tokens.Select(token => token.Text)];
             if (words is ["exit" or "quit"]) return null;

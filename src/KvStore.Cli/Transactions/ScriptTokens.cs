@@ -41,6 +41,20 @@ internal sealed class ScriptTokens
         return tokens;
     }
 
+    /// <param name="command">The command that the error message names.</param>
+    /// <exception cref="CommandException">The comment contains a CR, which may have been meant to end it.</exception>
+    public static bool IsComment(string line, string command = "txn")
+    {
+        var text = line.Trim();
+        if (!text.StartsWith('#')) return false;
+        if (!text.Contains('\r', StringComparison.Ordinal)) return true;
+        throw new CommandException(ExitCode.Usage, $"{command}: the script has mixed line ends, so a comment would "
+            + "hide the text after its carriage return; save the script with one kind of line end");
+    }
+
+    /// <summary>Whether the character separates tokens in a comparison.</summary>
+    public static bool IsOperator(char c) => Signs.Contains(c, StringComparison.Ordinal);
+
     private Token? Next()
     {
         while (_at < _line.Length && char.IsWhiteSpace(_line[_at])) _at++;
@@ -106,5 +120,5 @@ internal sealed class ScriptTokens
 
     private CommandException Bad(string why) => new(ExitCode.Usage, $"{_command}: {why}: {_line}");
 
-    private bool IsSign(char c) => _mode == OperatorMode.Apart && Signs.Contains(c, StringComparison.Ordinal);
+    private bool IsSign(char c) => _mode == OperatorMode.Apart && IsOperator(c);
 }

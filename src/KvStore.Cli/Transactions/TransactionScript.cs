@@ -21,7 +21,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
     {
         var script = new TransactionScript(keys);
         var section = 0;
-        foreach (var line in text.Split('\n').Select(l => l.Trim()).Where(l => !l.StartsWith('#')))
+        foreach (var line in text.Split('\n').Select(l => l.Trim()).Where(l => !ScriptTokens.IsComment(l)))
         {
             if (line.Length == 0)
             {
