@@ -95,6 +95,22 @@ public sealed class ForwardingTests : IDisposable
         _cluster.RunUntil(() => _served.All(call => call.IsCancellationRequested), Limit);
     }
 
+    [Fact]
+    public void A_large_response_is_released_if_its_fetch_fails_or_a_cancellation_crosses_its_ticket()
+    {
+        Connect();
+        var (unfetched, crossing, kept) = (Forward()!, Forward()!, Forward()!);
+        _cluster.RunFor(Moment);
+        foreach (var call in _served) call.Reply(new() { Ticket = "ticket" });
+        crossing.Cancel();
+        _cluster.Run(Task.WhenAll(unfetched.Task, kept.Task));
+        unfetched.DiscardResponse();
+        _cluster.RunFor(Moment);
+
+        Assert.Equal([true, true, false],
+            _served.OrderBy(call => call.Request.Id).Select(call => call.IsCancellationRequested));
+    }
+
     [Theory]
     [InlineData(1, CallsToPeer.CallsMax)]
     [InlineData(16_000, CallsToPeer.BytesMax / 16_000)]

@@ -5,8 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Forwarding;
 
 /// <summary>
-/// The calls that one peer has forwarded to this node. Each is served at most once. Except for <see cref="Reply"/>, the
-/// methods require the sender's lock.
+/// The calls that one peer has forwarded to this node. Each is served at most once. Except for <see cref="Reply"/> and
+/// <see cref="EndFetch"/>, the methods require the sender's lock.
 /// </summary>
 internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
 {
@@ -14,6 +14,9 @@ internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
     public const int CallsMax = 2 * CallsToPeer.CallsMax;
 
     private readonly Dictionary<ulong, IncomingCall> _running = [];
+
+    /// <summary>The calls whose reply was a ticket. Cancelling such a call releases its response.</summary>
+    private readonly Dictionary<ulong, IncomingCall> _awaitingFetch = [];
 
     /// <summary>The highest id received. A call with a lower or equal id is a duplicate, or was overtaken.</summary>
     private ulong _lastId;
@@ -46,7 +49,9 @@ internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
         }
         if (accepted is not null) ServeLater(accepted);
         for (var i = 0; i < batch.Cancelled.Count; i++)
-            if (_running.TryGetValue(batch.Cancelled[i], out var call)) host.Defer(call.Cancel);
+            if (_running.TryGetValue(batch.Cancelled[i], out var call)
+                || _awaitingFetch.Remove(batch.Cancelled[i], out call))
+                host.Defer(call.Cancel);
         // If the call has just completed, its reply arrives first, and this one is ignored.
         for (var i = 0; i < batch.Awaited.Count; i++)
             if (!_running.ContainsKey(batch.Awaited[i])) AddReply(batch.Awaited[i], ForwardingOutcome.Lost);
@@ -60,6 +65,7 @@ internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
             reply.Id = call.Request.Id;
             if (_running.GetValueOrDefault(reply.Id) != call) return;
             _running.Remove(reply.Id);
+            if (reply.Ticket.Length > 0) _awaitingFetch.Add(reply.Id, call);
             sender.Next.Replies.Add(reply);
             isLast = _running.Count == 0;
         }
@@ -67,11 +73,18 @@ internal sealed class CallsFromPeer(BatchSender sender, IForwardingHost host)
         else sender.FlushSoon();
     }
 
+    public void EndFetch(IncomingCall call)
+    {
+        lock (sender.Lock)
+            if (_awaitingFetch.GetValueOrDefault(call.Request.Id) == call) _awaitingFetch.Remove(call.Request.Id);
+    }
+
     /// <summary>Cancels and forgets the calls of the peer's previous process.</summary>
     public void Reset()
     {
-        foreach (var call in _running.Values) host.Defer(call.Cancel);
+        foreach (var call in _running.Values.Concat(_awaitingFetch.Values)) host.Defer(call.Cancel);
         _running.Clear();
+        _awaitingFetch.Clear();
         _lastId = 0;
     }
 

@@ -5,7 +5,7 @@ namespace KvStore.Node.Forwarding;
 
 /// <summary>
 /// The calls that this node has forwarded to one peer. A call is sent once and never repeated. Except for
-/// <see cref="TryAdd"/> and <see cref="Cancel"/>, the methods require the sender's lock.
+/// <see cref="TryAdd"/>, <see cref="Cancel"/> and <see cref="DiscardResponse"/>, the methods require the sender's lock.
 /// </summary>
 internal sealed class CallsToPeer(BatchSender sender, IForwardingHost host)
 {
@@ -52,6 +52,12 @@ internal sealed class CallsToPeer(BatchSender sender, IForwardingHost host)
             Abandon(call, ForwardingOutcome.Cancelled);
         }
         sender.FlushSoon();
+    }
+
+    public void DiscardResponse(PendingCall call)
+    {
+        lock (sender.Lock) sender.Next.Cancelled.Add(call.Id);
+        sender.Flush();
     }
 
     public void Receive(IList<ForwardedReply> replies)

@@ -19,4 +19,10 @@ internal sealed class IncomingCall(CallsFromPeer owner, ForwardedCall request, P
 
     /// <summary>Sends the reply, unless the call already has one. Thread-safe.</summary>
     public void Reply(ForwardedReply reply) => owner.Reply(this, reply);
+
+    /// <summary>
+    /// Must follow a reply with a ticket, once the response has been fetched or dropped. Until then, the peer can still
+    /// cancel the call. Thread-safe.
+    /// </summary>
+    public void EndFetch() => owner.EndFetch(this);
 }

@@ -19,6 +19,9 @@ internal sealed class PendingCall(CallsToPeer owner, int bytes, MonotonicTime? d
     /// <summary>Gives the call up, unless it has completed. Thread-safe.</summary>
     public void Cancel() => owner.Cancel(this);
 
+    /// <summary>Lets the peer release the response for which it has sent a ticket. Thread-safe.</summary>
+    public void DiscardResponse() => owner.DiscardResponse(this);
+
     /// <summary>
     /// Returns the outcome with which the call must be abandoned, or null. The peer must seem lost at two checks in a
     /// row, so that a leader which has just handed over can still respond.

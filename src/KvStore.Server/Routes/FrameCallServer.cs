@@ -79,8 +79,12 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         }
     }
 
-    private Task KeepAsync(IMessage response, IncomingCall call) =>
-        largeResponses.KeepAsync(response, ticket => call.Reply(new ForwardedReply { Ticket = ticket }), call.Token);
+    private async Task KeepAsync(IMessage response, IncomingCall call)
+    {
+        await largeResponses.KeepAsync(response, ticket => call.Reply(new ForwardedReply { Ticket = ticket }),
+            call.Token).ConfigureAwait(false);
+        call.EndFetch();
+    }
 
     private ForwardedReply ReplyTo(IncomingCall call, Exception failure)
     {

@@ -19,7 +19,8 @@ namespace KvStore.Server.Routes;
 internal sealed class FrameCalls(Forwarder forwarder, NodeId peer, Func<bool> isLost) : Interceptor
 {
     /// <summary>
-    /// A message in a frame is smaller than this. It therefore needs no reservation, and cannot delay Raft's messages.
+    /// A message in a frame is smaller than this. It therefore needs no reservation, and a Raft message waits for
+    /// at most <see cref="CallsToPeer.CallsMax"/> such replies.
     /// </summary>
     public const int MessageBytesLimit = Reservation.BytesMin;
 
@@ -83,8 +84,10 @@ internal sealed class FrameCalls(Forwarder forwarder, NodeId peer, Func<bool> is
             return await continuation(context.Method.RequestMarshaller.Parse(ByteString.Empty), fetch).ResponseAsync
                 .ConfigureAwait(false);
         }
-        catch (RpcException e) when (!HoldsForServedCall(e))
+        catch (RpcException e)
         {
+            pending.DiscardResponse();
+            if (HoldsForServedCall(e)) throw;
             // The cause is dropped, because a failure to connect would make the call appear to have had no effect.
             throw Lost($"has served the call, but its large response could not be fetched: {e.Status.Detail}");
         }
