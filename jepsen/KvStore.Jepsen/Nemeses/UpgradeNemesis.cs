@@ -59,11 +59,11 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
             node.Server = earlierServer;
             node.Start();
             node.ExpectEnd();
-            // The node either refuses to open its data, or its peers refuse its connections.
+            // Either the node cannot open its data, or its peers refuse its connections. Its error need not name the
+            // version: release 0.5.0 aborts if a checkpoint has a transaction with two prepared parts in one group.
             await UntilAsync($"node {node.Id} is not refused with the earlier release; see node-{node.Id}/log",
                 async () => context.Cluster.Nodes.Any(peer => HasRefused(peer, node))
-                    || (await node.HasEndedAsync(Pause, CancellationToken.None)
-                        && node.LastLine().Contains("version", StringComparison.Ordinal)));
+                    || (await node.HasEndedAsync(Pause, CancellationToken.None) && node.ExitCode != 0));
             await StartAsync(context, n, server);
             context.Log.End(fault);
         }
