@@ -162,7 +162,7 @@ fi
 quietly build_together 'service/*.csproj;net8/*.csproj;plain/*.csproj;other/central/*.csproj;released/*.csproj'
 quietly dotnet publish small -c Release -m:1 --use-current-runtime -p:PublishTrimmed=true -p:NuGetAudit=false -o trimmed
 quietly dotnet tool install kvctl --version "$version" --tool-path tool
-for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt; do
+for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt tools/net10.0/any/LibraryNotices.txt; do
   [ -s "tool/.store/kvctl/$version/kvctl/$version/$file" ] || { echo "the package of kvctl lacks $file"; exit 1; }
 done
 # The server has its own copies of the SDK and of KvStore.Protocol, so the two packages can have any versions.

@@ -16,7 +16,7 @@ mkdir installed
 tar xzf "$feed"/kvstore-*-linux-*.tar.gz -C installed --strip-components=1
 [ "$(installed/KvStore.Server --version)" = "$("$server" --version)" ] || fail "the server in the archive does not run"
 [ "$(installed/kvctl --version)" = "$("$kvctl" --version)" ] || fail "kvctl in the archive does not run"
-for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done
+for file in LICENSE THIRD-PARTY-NOTICES.md LibraryNotices.txt dotnet/{LICENSE,ThirdPartyNotices}.txt config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done
 diff -r "$root/src/KvStore.Protocol/Protos/kvstore/v1" installed/protos/kvstore/v1 || fail "the archive lacks the .proto files of the gRPC API"
 
 mkdir broken
