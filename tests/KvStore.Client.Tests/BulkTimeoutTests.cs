@@ -21,7 +21,8 @@ public sealed class BulkTimeoutTests
         });
         await client.PutAsync("a", "0");
 
-        // Each write fills a request. The node answers it a quarter of the timeout after the previous one has returned.
+        // Each put is large enough to fill a request. Before the node answers a request, it waits until the previous
+        // put has returned, and then advances the client's clock by a quarter of the timeout.
         using var returned = new SemaphoreSlim(0);
         var answered = 0;
         cluster.Node(1).OnBatch = () =>

@@ -183,8 +183,8 @@ public sealed class FailureTests
     }
 
     /// <summary>
-    /// The deadline runs on the real clock. The client cannot know whether the write reached the node before it, so the
-    /// outcome is unknown either way.
+    /// The deadline runs on the real clock, so it may expire before or after the write reaches the node. The client
+    /// cannot tell which happened, and reports an unknown outcome in both cases.
     /// </summary>
     [Fact]
     public async Task An_unanswered_unary_write_fails_at_its_deadline_with_unknown_outcome()

@@ -23,7 +23,10 @@ public sealed class PublicApiTests
         }
     }
 
-    /// <summary>Otherwise an application's own implementation of the interface would stop compiling.</summary>
+    /// <summary>
+    /// A new interface member without a default implementation would break the build of every application that
+    /// implements the interface.
+    /// </summary>
     [Fact]
     public void New_members_of_released_interfaces_have_default_implementations()
     {

@@ -218,7 +218,10 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("a=1 u=1", await StoredAsync());
     }
 
-    /// <summary>Runs a body that reads and then writes the key "a". Its first attempt is disturbed in between.</summary>
+    /// <summary>
+    /// Runs a transaction that reads and then writes the key "a", and returns its number of attempts. The first attempt
+    /// calls <paramref name="disturb"/> between the read and the write.
+    /// </summary>
     private Task<int> AttemptsAsync(Func<IKvTransactionContext, Task> read, Func<Task> disturb) =>
         Client.RunAsync(async tx =>
         {

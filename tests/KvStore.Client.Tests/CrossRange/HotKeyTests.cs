@@ -255,7 +255,10 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal(33, await other.ReadAsync().CountAsync(each => each.Data == $"{each.Version}"));
     }
 
-    /// <summary>Each body takes a number from "a" at a random step. The numbers give the only valid order.</summary>
+    /// <summary>
+    /// Each transaction takes a sequence number from the key "a" at a random step. Replaying the transactions on a
+    /// model in the order of these numbers must give the same results.
+    /// </summary>
     [Fact]
     public async Task Random_concurrent_bodies_see_what_they_would_see_one_after_another()
     {

@@ -5,7 +5,10 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Counts the calls with which 32 workers drain a backlog. Clients share nothing, like processes.</summary>
+/// <summary>
+/// Counts the calls that 32 workers make to drain a backlog of jobs. The workers use one or more clients, and different
+/// clients share no state, as if they ran in separate processes.
+/// </summary>
 public sealed class JobCallTests(SingleNode node) : CrossRangeTest(node)
 {
     private const int Workers = 32;

@@ -111,7 +111,9 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("", await StoredAsync());
     }
 
-    /// <summary>The SDK cannot express this request.</summary>
+    /// <summary>
+    /// The test uses the generated gRPC client, because the SDK cannot give a nested transaction its own keyspace.
+    /// </summary>
     [Fact]
     public async Task A_nested_transaction_in_another_keyspace_is_refused()
     {

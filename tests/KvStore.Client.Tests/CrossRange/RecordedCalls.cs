@@ -5,7 +5,10 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Records the successful unary calls of a client, and can show it a lower cluster version.</summary>
+/// <summary>
+/// Records the successful unary calls of a client. It can also lower the cluster version in the cluster maps that the
+/// client receives.
+/// </summary>
 internal sealed class RecordedCalls : Interceptor
 {
     private readonly ConcurrentQueue<(object Request, object Response)> _calls = new();

@@ -10,7 +10,9 @@ using Microsoft.Extensions.Hosting;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>A job whose only attempt has been counted, but which reaches no handler, can still run.</summary>
+/// <summary>
+/// A job that is allowed one attempt can still run if that attempt was counted but the job never reached a handler.
+/// </summary>
 public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
 {
     private static readonly KvLockOptions Long = new() { TimeToLive = Hour };

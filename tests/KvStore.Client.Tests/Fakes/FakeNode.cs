@@ -19,7 +19,9 @@ public enum Fate
     /// <summary>The operations are applied, but the response reports an unknown outcome.</summary>
     UnknownAfterApply,
     Exhausted,
-    /// <summary>Refused before it is proposed, because the node's map has too low a cluster version.</summary>
+    /// <summary>
+    /// The node refuses the request without proposing it, because the cluster version in its map is too low.
+    /// </summary>
     VersionTooLow,
 }
 

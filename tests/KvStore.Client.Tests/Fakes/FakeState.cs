@@ -40,7 +40,9 @@ internal sealed class FakeState
 
     public ulong MapRevision { get; set; } = 1;
 
-    /// <summary>Marks every expired session as an unknown outcome, as nodes of earlier releases do.</summary>
+    /// <summary>
+    /// Whether a SessionExpired error always reports an unknown outcome, as it does on nodes of earlier releases.
+    /// </summary>
     public bool FlagsExpiredSessions { get; set; }
 
     /// <summary>Writes that took effect.</summary>

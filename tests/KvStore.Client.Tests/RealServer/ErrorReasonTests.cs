@@ -51,7 +51,10 @@ public sealed class ErrorReasonTests(SingleNode node) : SharedNode(node)
     public void A_wiped_node_of_an_earlier_release_is_recognized() => Assert.Equal(KvErrorReason.NodeWiped,
         KvNodeStatus.From(new() { NotReadyReason = "node 3 was wiped: kvctl node replace 3" }).NotReadyCause);
 
-    /// <summary>A future revision may be reached later, but the SDK does not wait for it.</summary>
+    /// <summary>
+    /// FutureRevision is the only special case. Its exception is transient because the revision may be reached later,
+    /// but the SDK does not retry the call.
+    /// </summary>
     [Fact]
     public void An_exception_is_transient_exactly_if_the_SDK_retries_its_error() =>
         Assert.All(Enum.GetValues<ErrorCode>().Select(code => Failure.From(new Error { Code = code })),
@@ -79,7 +82,7 @@ public sealed class ErrorReasonTests(SingleNode node) : SharedNode(node)
         Assert.True(clock.HasSkipped);
     }
 
-    /// <summary>Lets a wait for <see cref="RetryAfter"/> pass at once.</summary>
+    /// <summary>A clock on which a timer that is set for <see cref="RetryAfter"/> fires immediately.</summary>
     private sealed class SkippedWait : TimeProvider
     {
         public bool HasSkipped { get; private set; }

@@ -2,7 +2,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Writes wait for the results of the previous batch.</summary>
+/// <summary>
+/// The client delays new writes briefly while a batch of writes is unanswered, so that they share one request.
+/// </summary>
 public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
 {
     private readonly StoppableClock _clock = new();
@@ -64,7 +66,10 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
         await FinishAsync();
     }
 
-    /// <summary>Eight writes queue up while an earlier request is being written, and then form one batch.</summary>
+    /// <summary>
+    /// Returns a client that has sent a batch of eight writes, whose responses are held back. The writes form one batch
+    /// because they are queued while an earlier request is being written.
+    /// </summary>
     private async Task<KvClient> SendUnansweredBatchAsync()
     {
         var client = Connect();

@@ -109,7 +109,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         compacted.SetResult();
         await Patiently.UntilAsync(async () =>
         {
-            // The watch moves only after a probe that the near node has answered in time and while it was up to date.
+            // The watch moves to the near node only after that node has answered a probe in time and was up to date.
             await _client.Dispatcher.Nearest.ProbeAsync(Group, TimeSpan.Zero);
             return near.WatchResponses > 0;
         }, "the near node has responded");
@@ -122,7 +122,8 @@ public sealed class NearestReplicaTests : IAsyncLifetime
     [Fact]
     public async Task A_watch_does_not_return_at_once_to_the_replica_that_sent_it_nothing()
     {
-        // The leader gets the first attempt. It ranks second, so the rotation would give it the second attempt too.
+        // The watch tries the leader first. The leader is the second nearest node, so simply trying the nodes in order
+        // of distance would send the second attempt to the leader too.
         var frozen = _links[Group.Leader - 1];
         (frozen.RoundTrip, _links[Group.Leader % 3].RoundTrip) = (Middle, Far);
         frozen.WatchesWaitFor = new TaskCompletionSource().Task;

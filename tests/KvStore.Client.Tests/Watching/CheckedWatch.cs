@@ -48,8 +48,9 @@ internal sealed class CheckedWatch : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the client has reacted to the watches that the cluster has ended. A range whose events have filled
-    /// the buffer stays unwatched until a batch is taken, which may first require an answer for another range.
+    /// Waits until the client watches every key again after the cluster has ended some of its watches. A range whose
+    /// events have filled the buffer stays unwatched until a batch is taken, and that batch may need the cluster's
+    /// answer for another range. With a one-byte buffer, an unanswered request therefore ends the wait too.
     /// </summary>
     public Task UntilCoveredAsync() => Patiently.UntilAsync(async () =>
     {
@@ -74,7 +75,9 @@ internal sealed class CheckedWatch : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Serves and reads the watch until the condition holds.</summary>
+    /// <summary>
+    /// Makes the cluster send its updates, and checks the batches that arrive, until the condition holds.
+    /// </summary>
     public Task RunUntilAsync(Func<bool> condition, string what) => Patiently.UntilAsync(async () =>
     {
         Cluster.ServeAll();
@@ -98,7 +101,7 @@ internal sealed class CheckedWatch : IAsyncDisposable
         await _stop.CancelAsync();
         if (_batches is not null)
         {
-            // A batch that has arrived but was not checked counts as lost, and so does an error.
+            // Discard the pending batch or error, as if it had been lost. The resume token does not advance.
             await ((Task)_next!).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _batches.DisposeAsync();
             await Patiently.UntilAsync(() => Cluster.WatchCount == 0, "the closed watch has left the cluster");

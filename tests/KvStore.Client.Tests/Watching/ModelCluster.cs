@@ -30,14 +30,14 @@ internal sealed class ModelCluster() : ChannelBase(Address)
 
     public int WatchCount => Locked(() => _watches.Count);
 
-    /// <summary>Whether the client has asked for every key.</summary>
+    /// <summary>Whether every key is covered by a watch that the client has requested.</summary>
     public bool IsCovered => Locked(() => Keys.All(key => _watches.Exists(watch => watch.Keys.Contains(key))));
 
     public bool HasUnansweredRequest => Locked(() => _watches.Exists(watch => watch.Position is null));
 
     public ulong RevisionOf(char key) => RangeOf(key).Revision;
 
-    /// <summary>Writes those of the keys that lie in the first key's range, in one revision.</summary>
+    /// <summary>Writes the given keys in one revision, skipping those that lie outside the first key's range.</summary>
     public void Write(string keys)
     {
         var range = RangeOf(keys[0]);

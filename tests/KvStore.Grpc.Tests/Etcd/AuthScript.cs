@@ -4,8 +4,8 @@ using KvStore.Etcd.V3;
 namespace KvStore.Grpc.Tests.Etcd;
 
 /// <summary>
-/// Requests about other users' leases and about keys that may only be written, which random requests seldom reach. It
-/// leaves no users or roles behind.
+/// A fixed sequence of requests for cases that random requests seldom reach: other users' leases, and keys with
+/// write-only permission. The sequence leaves no users or roles behind.
 /// </summary>
 internal static class AuthScript
 {

@@ -11,7 +11,10 @@ namespace KvStore.Grpc.Tests.Etcd;
 /// </summary>
 internal static class DeliberateDifferences
 {
-    /// <summary>Returns the request to which etcd gives the answer that KvStore must give to the original.</summary>
+    /// <summary>
+    /// Returns the request to send to etcd in place of the original. KvStore's response to the original must equal
+    /// etcd's response to the returned request.
+    /// </summary>
     public static IMessage ForEtcd(IMessage request)
     {
         var copy = request.Descriptor.Parser.ParseFrom(request.ToByteString());
@@ -20,7 +23,8 @@ internal static class DeliberateDifferences
             // With a limit and no order, etcd sorts only the first keys of the interval. KvStore sorts all of them.
             if (part is RangeRequest { SortOrder: SortOrder.None, SortTarget: not 0 } range)
                 range.SortOrder = SortOrder.Ascend;
-            // In a transaction, etcd takes a negative revision for a compacted one. For KvStore it is the newest.
+            // In a transaction, etcd treats a negative revision as compacted, whereas KvStore reads the newest
+            // revision.
             if (request is TxnRequest && part is RangeRequest { Revision: < 0 } newest) newest.Revision = 0;
             // This is not a difference from etcd. It keeps later requests from racing with etcd's background
             // compaction.

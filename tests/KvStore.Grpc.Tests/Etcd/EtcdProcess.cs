@@ -45,7 +45,7 @@ internal sealed class EtcdProcess : IAsyncDisposable
 
     public string Endpoint { get; }
 
-    /// <summary>Served only if the options name a certificate.</summary>
+    /// <summary>The TLS endpoint, which etcd serves only if its options name a certificate.</summary>
     public string TlsEndpoint { get; }
 
     public GrpcChannel Channel { get; }

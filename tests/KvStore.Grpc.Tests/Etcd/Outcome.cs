@@ -12,7 +12,10 @@ internal sealed record Outcome(IMessage? Response, StatusCode Code = StatusCode.
 
     public static Outcome Failure(Status status) => new(null, status.StatusCode, status.Detail);
 
-    /// <summary>Removes what identifies the server or depends on time, and orders what has no defined order.</summary>
+    /// <summary>
+    /// Creates a comparable outcome from a response. It clears the fields that identify the server or depend on time,
+    /// and sorts the lists that have no defined order.
+    /// </summary>
     public static Outcome Of(IMessage response)
     {
         Normalize(response);

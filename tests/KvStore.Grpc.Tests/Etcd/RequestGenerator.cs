@@ -12,7 +12,10 @@ namespace KvStore.Grpc.Tests.Etcd;
 /// </summary>
 internal sealed class RequestGenerator(Random random, StoreFacts facts)
 {
-    /// <summary>At most 12, because etcd's sort keeps equal elements in key order only up to that number.</summary>
+    /// <summary>
+    /// The keys that requests use. There must be at most 12, because etcd's sort keeps equal elements in key order only
+    /// up to that number.
+    /// </summary>
     private static readonly ByteString[] Keys =
     [
         ByteString.CopyFrom(0), .. Texts("a", "a\0", "a/1", "a/2", "a0", "b", "c", "z"),

@@ -3,12 +3,15 @@ using KvStore.Etcd.V3;
 
 namespace KvStore.Grpc.Tests.Etcd;
 
-/// <summary>What etcd's responses have revealed, so that generated requests often refer to things that exist.</summary>
+/// <summary>
+/// The state of the store, as learned from etcd's responses. The request generator uses it so that its requests often
+/// refer to revisions and leases that exist.
+/// </summary>
 internal sealed class StoreFacts
 {
     public long Revision { get; private set; } = 1;
 
-    /// <summary>0 before the first compaction.</summary>
+    /// <summary>The compaction revision, or 0 before the first compaction.</summary>
     public long Compacted { get; private set; }
 
     public List<long> Leases { get; } = [];

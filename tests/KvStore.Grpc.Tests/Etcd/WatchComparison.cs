@@ -71,7 +71,10 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
         bool IsAtCompaction(Event change) => DeliberateDifferences.IsAtCompaction(change, watch.Compacted);
     }
 
-    /// <summary>etcd 3.4 answers at once, so the request is comparable only after all events have arrived.</summary>
+    /// <summary>
+    /// Sends a progress request to both servers and compares the responses. It receives all pending events first,
+    /// because etcd 3.4 responds immediately even if it has events left to send.
+    /// </summary>
     public async Task RequestProgressAsync()
     {
         // etcd 3.6 does not answer without a watch, or while a watch starts in the future.

@@ -137,7 +137,10 @@ public sealed class BackgroundAdmissionTests
         Assert.Equal(_now + BackgroundAdmission.QueueMax + duration, _admission.Charge(Piece, _now));
     }
 
-    /// <summary>Runs one write per millisecond beside a task, and returns the task's mebibytes per second.</summary>
+    /// <summary>
+    /// Simulates one client write per millisecond alongside a background task, and returns the task's throughput in
+    /// mebibytes per second.
+    /// </summary>
     private double Run(double seconds, TimeSpan latency, bool hasBackgroundWork = true) =>
         Run(seconds, _ => latency, hasBackgroundWork);
 

@@ -105,7 +105,9 @@ public sealed class BackgroundRateLimitTests : IDisposable
         foreach (var node in World.Nodes) node.Node.Admission.Limit.BytesPerSecond = bytesPerSecond;
     }
 
-    /// <summary>Starts to rebuild a follower of the range. The result reports whether it has the keys.</summary>
+    /// <summary>
+    /// Starts to rebuild a follower of the range, and returns a function that checks whether the follower has the keys.
+    /// </summary>
     private Func<bool> Reseed()
     {
         var group = World.RangeOf("a").Group;

@@ -222,7 +222,10 @@ public sealed class PlannerTests
         }
     }
 
-    /// <summary>Regions differ by up to a hundredfold, and a few single cells outweigh a whole region.</summary>
+    /// <summary>
+    /// Returns an uneven random weight for each cell of the keyspace. The weights of 16 contiguous sections differ by
+    /// up to a hundredfold, and up to three single cells each weigh a quarter of the expected total.
+    /// </summary>
     private static Func<int, double> Lumpy(Random random, double mean)
     {
         var regions = Enumerable.Range(0, 16).Select(_ => Math.Pow(100, random.NextDouble()) / 21).ToArray();

@@ -184,8 +184,8 @@ public class BootstrapSettingsCheckTests
     }
 
     /// <summary>
-    /// The server's configuration allows this interval, which is shorter than the time for which a new commit index
-    /// waits to be sent with an entry.
+    /// The server's configuration allows a heartbeat interval of 1 ms. That is shorter than the time for which a leader
+    /// delays a new commit index in order to send it together with the next entry.
     /// </summary>
     [Fact]
     public void The_shortest_heartbeat_interval_that_can_be_set_works()

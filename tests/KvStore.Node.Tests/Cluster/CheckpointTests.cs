@@ -337,8 +337,8 @@ public class CheckpointTests
     }
 
     /// <summary>
-    /// Reports two checkpoints for each entry before the worker iteration that applied it ends. Two are needed because
-    /// the log is retained from the previous checkpoint on.
+    /// Reports two completed checkpoints for each applied entry, within the worker iteration that applied it. One would
+    /// not release the entry, because a replica retains its log from the second newest checkpoint on.
     /// </summary>
     private sealed class CheckpointsAtOnce : IReplicaObserver
     {

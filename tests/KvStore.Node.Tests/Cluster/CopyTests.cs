@@ -13,7 +13,8 @@ public sealed class CopyTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// The simulated handshake does not reveal a rollback, just as with a leader of an earlier release.
+    /// The node must detect the rollback of its data directory from a heartbeat. The simulated handshake does not
+    /// reveal the rollback, and neither does the handshake of a leader of an earlier release.
     /// </summary>
     [Fact]
     public void A_heartbeat_alone_reveals_a_rollback_and_the_node_is_rebuilt()

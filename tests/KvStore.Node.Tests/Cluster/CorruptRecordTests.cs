@@ -54,7 +54,7 @@ public sealed class CorruptRecordTests : IDisposable
         _cluster.Put(Key, "new");
     }
 
-    /// <summary>Without another replica, the move cannot succeed and must end.</summary>
+    /// <summary>In a single-node cluster, no other replica has the record, so the move must be aborted.</summary>
     [Theory, InlineData(3, true), InlineData(1, false)]
     public void A_move_continues_on_an_intact_replica_or_is_aborted(int nodes, bool isCommitted)
     {
@@ -75,7 +75,10 @@ public sealed class CorruptRecordTests : IDisposable
         else Assert.Contains("corrupt", ended.AbortReason, StringComparison.Ordinal);
     }
 
-    /// <summary>The log no longer has the record, so a new replica needs a snapshot.</summary>
+    /// <summary>
+    /// Starts a cluster, corrupts one record in the leader's store, and returns the leader. Later writes have pushed
+    /// the record out of the Raft log, so a new replica needs a snapshot.
+    /// </summary>
     private VirtualNode StartWithCorruptLeader(int nodes)
     {
         _cluster = new VirtualCluster(seed: 1, nodes)

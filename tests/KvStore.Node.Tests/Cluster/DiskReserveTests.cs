@@ -149,7 +149,10 @@ public sealed class DiskReserveTests
         }
     }
 
-    /// <summary>Leaves this much free space on the nodes, and lets them notice it by a write.</summary>
+    /// <summary>
+    /// Shrinks the disks of the given nodes so that <paramref name="free"/> bytes remain, and then writes so that the
+    /// nodes notice.
+    /// </summary>
     private static void Fill(VirtualCluster world, long free, int[] nodes)
     {
         foreach (var node in nodes.Select(index => world.Nodes[index]))

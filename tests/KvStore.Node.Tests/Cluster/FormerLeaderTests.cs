@@ -23,7 +23,10 @@ public sealed class FormerLeaderTests
         Assert.False(ranges.IsAlive);
     }
 
-    /// <summary>An inlined call could leave a strong reference in the caller's frame.</summary>
+    /// <summary>
+    /// Returns a weak reference to the node's applied state of the group. The method must not be inlined, because that
+    /// could leave a strong reference in the caller's frame.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference RangesOf(KvNode node, GroupId group) => new(node.Reads.Applied(group));
 }

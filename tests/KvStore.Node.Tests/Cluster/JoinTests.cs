@@ -109,7 +109,8 @@ public class JoinTests
     }
 
     /// <summary>
-    /// After a node is replaced, the new node may be the only one that can deliver the cluster map that records this.
+    /// A node that missed the replacement of a peer must accept the new peer, because that peer may be the only node
+    /// that can send it the cluster map that records the replacement.
     /// </summary>
     [Fact]
     public void A_node_that_was_away_takes_who_has_got_a_place_meanwhile_and_never_the_earlier_directory()

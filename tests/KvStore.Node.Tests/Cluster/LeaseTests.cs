@@ -261,12 +261,16 @@ public class LeaseTests
         }
     }
 
+    /// <summary>
+    /// Disturbs the leader of the group that owns the leases. Depending on <paramref name="kind"/> modulo 4, the leader
+    /// crashes (0 and 1), is isolated (2) or transfers its leadership (3).
+    /// </summary>
     private static void ChangeLeader(VirtualCluster cluster, int kind)
     {
         if (cluster.LeaderOf(Owner) is not { } leader) return;
         switch (kind % 4)
         {
-            case 0 or 1: // This includes the leader change at the deadline.
+            case 0 or 1:
                 leader.Crash();
                 break;
             case 2:

@@ -15,7 +15,7 @@ public sealed class LostGroupRecoveryTests : IDisposable
     public LostGroupRecoveryTests()
     {
         _group = GroupChanges.NextId(World.Map);
-        // Every other group keeps a replica without these nodes.
+        // Choose three nodes for the new group such that losing them leaves every other group at least one replica.
         var nodes = Enumerable.Range(1, 5).Select(first => (ulong[])[(ulong)first, 6, 7]).First(
             lost => World.Map.Groups.All(group => group.Replicas.Any(replica => !lost.Contains(replica.Node.Value))));
         MemberTests.Change(World, new ChangeClusterMap
@@ -143,7 +143,10 @@ public sealed class LostGroupRecoveryTests : IDisposable
         World.Put("x", "new");
     }
 
-    /// <summary>The keys survive wherever the other group of the hand-off still owns them or can copy them.</summary>
+    /// <summary>
+    /// One of the two groups of a hand-off is lost. The keys survive unless the source group is lost while they are
+    /// still being copied.
+    /// </summary>
     [Theory]
     [InlineData(true, HandOffPhase.Copying, null)]
     [InlineData(true, HandOffPhase.Committed, "old")]

@@ -146,7 +146,9 @@ public sealed class MaintenanceTests : IDisposable
 
         public int StepsPerFile { get; set; } = int.MaxValue;
 
-        /// <summary>If set, the store seems to be full of garbage, and each step only calls this action.</summary>
+        /// <summary>
+        /// If set, the store reports a huge log, and each garbage collection step calls this action and frees nothing.
+        /// </summary>
         public Action? EndlessStep { get; set; }
 
         public override long LogBytes => EndlessStep is null ? base.LogBytes : 1L << 40;

@@ -140,7 +140,7 @@ public class MemberTests
     }
 
     /// <summary>
-    /// The group can immediately move to another node, and the dead node can be chosen again after it returns.
+    /// Cancelling the move frees the group for another move, and the dead node can be a target again after it returns.
     /// </summary>
     [Theory]
     [InlineData(0), InlineData(60), InlineData(100)]
@@ -195,7 +195,10 @@ public class MemberTests
             && !group.Replicas.Contains(before[2]), MoveTime, () => Describe(cluster));
     }
 
-    /// <summary>On startup, a node treats a state without a term as a replica that has lost its votes.</summary>
+    /// <summary>
+    /// If the replica crashed with a snapshot but no stored term, the restarted node would conclude that the replica
+    /// had lost its record of votes.
+    /// </summary>
     [Fact]
     public void A_new_replica_installs_no_snapshot_before_it_has_stored_a_term()
     {

@@ -63,7 +63,10 @@ public sealed class NewGroupTests
         Assert.Equal(lease.Value + 1, Grant(cluster, group).Value);
     }
 
-    /// <summary>Only the meta group can reveal the rollback here, as if the new group's leader were down.</summary>
+    /// <summary>
+    /// The node must learn of its rollback from the meta group alone, as it would have to if the new group's leader
+    /// were down.
+    /// </summary>
     [Fact]
     public void A_directory_that_is_rolled_back_to_before_the_group_never_runs_its_first_replica_again()
     {

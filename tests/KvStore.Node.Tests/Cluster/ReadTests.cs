@@ -30,8 +30,8 @@ public class ReadTests
     }
 
     /// <summary>
-    /// This includes the last write of a burst, whose commit index has no later entry to carry it. The next tick (every
-    /// 20 ms) sends the index, without waiting for the heartbeat (every 100 ms).
+    /// Followers also apply the last write of a burst promptly, although no later entry carries its commit index. The
+    /// leader sends the index on its next tick (every 20 ms), without waiting for a heartbeat (every 100 ms).
     /// </summary>
     [Fact]
     public void Followers_hold_a_write_some_milliseconds_after_it_was_acknowledged()

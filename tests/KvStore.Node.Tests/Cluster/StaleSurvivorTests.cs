@@ -107,7 +107,10 @@ public sealed class StaleSurvivorTests
         .Select(replica => cluster.MachineOf(replica.Node))
         .First(node => !node.Node.Leads(Group) && !node.Node.Leads(GroupId.Meta));
 
-    /// <summary>The node keeps answering heartbeats, so its group treats it as slow and not as down.</summary>
+    /// <summary>
+    /// Keeps the group's log entries from reaching the node. The node still answers heartbeats, so the group treats it
+    /// as slow and not as down.
+    /// </summary>
     private static void WithholdEntries(VirtualCluster cluster, GroupId group, VirtualNode node) =>
         cluster.Network.Filter = (_, to, frame) =>
         {

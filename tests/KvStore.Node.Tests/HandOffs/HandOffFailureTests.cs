@@ -66,7 +66,7 @@ public sealed class HandOffFailureTests
         var (world, survivor) = (cluster.World, cluster.World.Nodes[2]);
         var (source, target) = (world.RangeOf("d").Group, cluster.OtherGroup("d"));
         foreach (var group in world.Map.Groups) cluster.Lead(group.Id, 0);
-        // Only an empty range can move into a group without one of its replicas.
+        // A range can move into a group that has an unreachable replica only if the range is empty.
         if (loser != "target") world.Put("d", "before");
         world.RunFor(TimeSpan.FromSeconds(1));
         var lost = loser switch { "source" => source, "target" => target, _ => GroupId.Meta };

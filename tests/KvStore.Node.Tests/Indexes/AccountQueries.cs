@@ -49,7 +49,10 @@ internal static class AccountQueries
         cluster.World.Run(cluster.SendAsync($"acct/{key}",
             value is null ? Delete($"acct/{key}") : Put($"acct/{key}", value))).Status);
 
-    /// <summary>Whether a transaction with the conditions of a result can commit.</summary>
+    /// <summary>
+    /// Commits a transaction that has only the conditions returned with a query result, and returns whether they still
+    /// hold.
+    /// </summary>
     public static bool Holds(this MovingCluster cluster, IndexPage result)
     {
         var commit = new Transaction { AcrossRanges = true, Compares = { result.Conditions } };

@@ -38,7 +38,7 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         World.Up.Select(node => node.Node.Map).MaxBy(map => map?.Revision)!.Resolve(Id, Encoding.UTF8.GetBytes(key))!;
 
     /// <summary>
-    /// Starts a hand-off to another group of the keys that begin at this key, or of all keys if it is empty.
+    /// Starts to hand off the keys from <paramref name="key"/> on to another group. An empty key selects all keys.
     /// </summary>
     public HandOff BeginHandOff(string key) => Begin(key, splitKey: key);
 
@@ -52,7 +52,7 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         return World.Run(batch.Done)[0];
     }
 
-    /// <summary>Writes a key that takes this many bytes together with its value.</summary>
+    /// <summary>Writes a key with a value that makes their combined size <paramref name="bytes"/>.</summary>
     public CommandStatus Put(string key, int bytes) =>
         Send(key, VirtualBatch.Put(key, new string('v', bytes - key.Length))).Status;
 

@@ -99,7 +99,8 @@ internal sealed class FencingModel
     }
 
     /// <summary>
-    /// The group's log index is read first, as the protocol requires. The admission is delivered later as a message.
+    /// Asks the lock's home group to register a group for the current or an earlier token. The group's log index is
+    /// read first, as the protocol requires. On success, a message that admits the token is queued for later delivery.
     /// </summary>
     private void Register(string name, ulong group, int back)
     {

@@ -24,8 +24,8 @@ public sealed class MemoryPlanTests
     }
 
     /// <summary>
-    /// Stored data stays in memory, so its budgets must leave room for traffic. All budgets together exceed the limit,
-    /// which the memory monitor enforces, and this test keeps that excess from growing.
+    /// The budgets for stored data must leave room for traffic, because that data stays in memory. The sum of all
+    /// budgets exceeds the memory limit, so the memory monitor has to enforce the limit. This test bounds the excess.
     /// </summary>
     [Theory, InlineData(MemoryPlan.LimitMebibytesMin), InlineData(512), InlineData(2048), InlineData(65_536)]
     public void The_sums_of_the_budgets_are_bounded(long mebibytes)

@@ -63,7 +63,10 @@ public sealed class StuckFollowerTests
         world.WaitUntilConverged(range.Group);
     }
 
-    /// <summary>The group is then idle for longer than the leader waits for a follower that lags.</summary>
+    /// <summary>
+    /// Marks a follower's memory as full, and then leaves the group idle for longer than the leader waits for a lagging
+    /// follower.
+    /// </summary>
     private static (VirtualNode Leader, VirtualNode Full) FillFollower(VirtualCluster world)
     {
         var leader = world.WaitForLeaderOf(world.RangeOf("a").Group);

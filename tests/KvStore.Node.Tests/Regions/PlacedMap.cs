@@ -82,7 +82,10 @@ internal sealed class PlacedMap
                },
            }).FirstOrDefault();
 
-    /// <summary>A change without effect would block the meta group's leader, so it fails the test.</summary>
+    /// <summary>
+    /// Applies a change, and fails the test if it has no effect, because such a change would block the meta group's
+    /// leader.
+    /// </summary>
     private void Apply(ChangeClusterMap change)
     {
         var result = ClusterMapChanges.Apply(Map, change);

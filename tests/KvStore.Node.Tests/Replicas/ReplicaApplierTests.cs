@@ -43,8 +43,8 @@ public sealed class ReplicaApplierTests : IDisposable
     public void Dispose() => _group.Dispose();
 
     /// <summary>
-    /// The entries were in flight while the snapshot was installed. The next checkpoint would otherwise persist the old
-    /// members.
+    /// A configuration change was in flight while a newer snapshot was installed. If the applier adopted that
+    /// configuration, the next checkpoint would persist the old members.
     /// </summary>
     [Fact]
     public void Entries_that_a_snapshot_covers_do_not_bring_their_members_back()
@@ -56,7 +56,8 @@ public sealed class ReplicaApplierTests : IDisposable
     }
 
     /// <summary>
-    /// Otherwise, a crash before the WAL drops the log that the snapshot replaces would look like corruption.
+    /// A checkpoint must record that its state comes from an installed snapshot. Without that flag, a crash before the
+    /// WAL has dropped the entries that the snapshot replaces would look like corruption on restart.
     /// </summary>
     [Fact]
     public void A_checkpoint_says_that_it_is_of_a_snapshot_until_more_is_applied()
@@ -69,7 +70,8 @@ public sealed class ReplicaApplierTests : IDisposable
     }
 
     /// <summary>
-    /// A removal that waited for the inspection would block the checkpoints of all groups on the node.
+    /// The removal of a replica may wait for an inspection. If that inspection never ran, the removal would block the
+    /// checkpoints of all groups on the node.
     /// </summary>
     [Fact]
     public void An_inspection_runs_though_the_replica_stops_during_a_long_entry()

@@ -9,8 +9,8 @@ namespace KvStore.Node.Tests.Replicas;
 public sealed class ReplicaLoopTests
 {
     /// <summary>
-    /// If a heartbeat had a timestamp from before it was sent, the follower's promise would expire before the leader's
-    /// lease.
+    /// The loop must not process an input with a clock reading from before the input arrived. A follower would then
+    /// date a heartbeat too early, and its promise not to vote could expire before the leader's lease.
     /// </summary>
     [Fact]
     public void What_comes_in_after_the_look_at_the_clock_waits_for_the_next_turn()

@@ -66,7 +66,9 @@ public sealed class CommandValidatorTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20 * batch.Length);
     }
 
-    /// <summary>A batch with one operation, whose bytes are those of all these commands.</summary>
+    /// <summary>
+    /// Builds a batch with one operation, whose encoding is the concatenation of the encoded commands.
+    /// </summary>
     private static byte[] BatchOf(IEnumerable<Command> fragments)
     {
         using var batch = new MemoryStream();

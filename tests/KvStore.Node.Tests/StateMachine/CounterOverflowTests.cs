@@ -18,7 +18,10 @@ public sealed class CounterOverflowTests
         Assert.Null(CommandValidator.Check(Batch(put).ToByteArray(), CommandLimits.Default, out _));
     }
 
-    /// <summary>An entry without a cluster version may also be applied by an earlier release.</summary>
+    /// <summary>
+    /// In an entry without a cluster version, a key's version must still wrap, because a replica of an earlier release
+    /// may apply the same entry.
+    /// </summary>
     [Theory]
     [InlineData(0U, 1UL)]
     [InlineData(3U, ulong.MaxValue)]

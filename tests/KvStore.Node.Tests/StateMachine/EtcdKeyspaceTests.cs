@@ -241,7 +241,10 @@ public sealed class EtcdKeyspaceTests : IDisposable
             new() { Route = Batch().Route, Name = "b", Log = 1, Run = 1, Begin = begin, SavedRevision = saved },
     }).Status);
 
-    /// <summary>Applies what a leader proposes now and after the idle time. Returns the compaction revision.</summary>
+    /// <summary>
+    /// Applies the compactions that a leader would propose now and after <paramref name="idle"/> has elapsed. Returns
+    /// the resulting compaction revision.
+    /// </summary>
     private ulong CompactAsLeader(TimeSpan idle = default)
     {
         var history = new HistoryCompaction(

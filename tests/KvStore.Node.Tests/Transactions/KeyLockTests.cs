@@ -54,7 +54,8 @@ public class KeyLockTests
             batches.Add(Submit());
         }
 
-        // The queue never drains, but only the first callers arrive before the reservation expires.
+        // The queue of waiters is never empty, but only the first 16 transactions arrive before the reservation
+        // expires. Only these may report the reservation as their conflict.
         var conflicts = batches[..^callers].ConvertAll(batch => batch.Stages.Conflict!);
         Assert.Equal(conflicts.Select((_, i) => i < callers),
             conflicts.Select(conflict => conflict.Kind == PartKind.Reservation));

@@ -10,8 +10,8 @@ public class TransactionFailureTests
     private static readonly TimeSpan LocksFreeWithin = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The second group coordinates, so the victim leads the first participant, the coordinator or the last
-    /// participant. Each round kills the victim a few worker iterations later, until the transaction finishes first.
+    /// The test kills the leader of the first participant, the coordinator or the last participant (positions 0, 1 and
+    /// 2). Each round kills it a few worker iterations later, until the transaction finishes before the kill.
     /// </summary>
     [Theory]
     [InlineData(0)]

@@ -15,8 +15,8 @@ public sealed class OutgoingFramesTests : ITransport
     public OutgoingFramesTests() => _frames = new OutgoingFrames(this);
 
     /// <summary>
-    /// Four groups each have 16 MiB in flight to a node that has returned. A single frame would exceed the size limit
-    /// and stop the leader.
+    /// Simulates four groups that each send 16 MiB to a node that has reconnected. Sending all of it in one frame would
+    /// exceed the frame size limit and stop the leader.
     /// </summary>
     [Fact]
     public void No_frame_grows_far_beyond_its_limit_and_messages_keep_their_order()

@@ -99,7 +99,8 @@ public sealed class WithdrawalTests
     private static ByteString KeyOf(ulong revision) => ByteString.CopyFromUtf8($"{revision:D6}");
 
     /// <summary>
-    /// Every second change keeps the previous user, who then loses access to the key through the changed role.
+    /// Proposes the next revision N, in which only user N can read key N. Even revisions delete the previous user. Odd
+    /// revisions keep that user, who loses access to the previous key because the role changes.
     /// </summary>
     private static void Change(VirtualCluster cluster, KvNode node, Action<ulong> made)
     {

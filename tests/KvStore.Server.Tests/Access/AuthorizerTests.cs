@@ -18,7 +18,10 @@ public sealed class AuthorizerTests
 {
     private static readonly PasswordRecord Password = new() { Salt = ByteString.CopyFromUtf8("sixteen letters.") };
 
-    /// <summary>The keyspace "etcd" is protected. Its user ann may only write there.</summary>
+    /// <summary>
+    /// A user table in which etcd authentication is enabled for the keyspace "etcd". The etcd user "ann" has only write
+    /// permission, on the key "k".
+    /// </summary>
     private static readonly UserTable EtcdUsers = UserTable.Empty.WithEtcdAuth(
     [
         new EtcdAuthRecord
@@ -43,7 +46,10 @@ public sealed class AuthorizerTests
     private static readonly TestIssuer Issuer = new("https://issuer.test");
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
-    /// <summary>The cluster's user app, and the subject app of the issuer, may only read "default".</summary>
+    /// <summary>
+    /// Adds cluster users and a token issuer to <see cref="EtcdUsers"/>. The user "app" and the issuer's tokens with
+    /// the subject "app" both have the role "reader", which can only read the keyspace "default".
+    /// </summary>
     private static readonly UserTable AllUsers = EtcdUsers.After(new ChangeUsers
     {
         Users =
@@ -132,7 +138,10 @@ public sealed class AuthorizerTests
     public void The_table_has_every_kind_of_caller() =>
         Assert.Equal(Enum.GetValues<CallerKind>(), Callers.Select(caller => caller.Kind).Distinct().Order());
 
-    /// <summary>The modes are those without any users, with a protected etcd keyspace, and with users.</summary>
+    /// <summary>
+    /// Each case lists the expected security modes for three user tables: an empty one, <see cref="EtcdUsers"/> and
+    /// <see cref="AllUsers"/>.
+    /// </summary>
     [Theory]
     [InlineData(TlsMode.Off, false, "Open EtcdUsers Users")]
     [InlineData(TlsMode.Off, true, "EtcdUsers EtcdUsers Users")]

@@ -176,7 +176,10 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         return server;
     }
 
-    /// <summary>Waits until the witness has stored that it has seen the given start of another node.</summary>
+    /// <summary>
+    /// Waits until <paramref name="witness"/> has recorded in its PEER-RUNS file that it has seen run number
+    /// <paramref name="run"/> of the node <paramref name="of"/>.
+    /// </summary>
     private static Task AwaitRunAsync(SingleNode witness, int of, int run)
     {
         var evidence = Path.Combine(witness.Options.DataDirectory, "PEER-RUNS");

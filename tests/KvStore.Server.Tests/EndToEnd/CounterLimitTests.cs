@@ -38,7 +38,9 @@ public sealed class CounterLimitTests(SingleNode node) : IClassFixture<SingleNod
             Assert.Contains(Reason, (await Assert.ThrowsAsync<RpcException>(call)).Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Only an earlier release can store such a key, so the test starts from the stored record.</summary>
+    /// <summary>
+    /// Only an earlier release can store a key whose version has wrapped to 0, so the test builds the record directly.
+    /// </summary>
     [Theory]
     [InlineData(false, 1UL)]
     [InlineData(true, 0UL)]

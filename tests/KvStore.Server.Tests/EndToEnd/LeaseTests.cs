@@ -40,8 +40,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         Assert.Equal(Keys.Select(key => $"{key}-live"), status.Keys.Select(key => key.Key.ToString()).Order());
         Assert.Contains(lease.Id, await ToListAsync(Client.Leases.ListAsync()));
 
-        // Renews for more than twice the TTL on the client's clock, and until the node's deadline in real time is later
-        // than the deadline of the original grant.
+        // Keep renewing until more than twice the TTL has passed on the client's clock, and until the lease's deadline
+        // on the node, which runs in real time, is later than that of the original grant.
         var renewals = 0;
         await Patiently.UntilAsync(async () =>
         {

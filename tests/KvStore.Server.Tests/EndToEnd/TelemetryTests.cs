@@ -161,7 +161,10 @@ public sealed class TelemetryTests : IClassFixture<SingleNode>, IDisposable
 
     private string Parent(ActivitySpanId span) => $"00-{_trace}-{span}-01";
 
-    /// <summary>The span may end after the caller has received the response.</summary>
+    /// <summary>
+    /// Waits for the span whose parent is the caller's span, because it may end after the caller has received the
+    /// response.
+    /// </summary>
     private async Task<Activity> SpanOfAsync(ActivitySpanId caller)
     {
         await Patiently.UntilAsync(() => _spans.Any(span => span.ParentSpanId == caller), "the span has ended");

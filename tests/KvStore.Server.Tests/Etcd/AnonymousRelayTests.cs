@@ -10,7 +10,10 @@ public sealed class AnonymousRelayTests : IAsyncLifetime
 {
     private readonly UserCluster _cluster = new();
 
-    /// <summary>Until a node knows that there are no users, its handshake must allow for password sign-ins.</summary>
+    /// <summary>
+    /// A restarted node accepts connections without a client certificate until it learns that the cluster has no users,
+    /// because a user might sign in with a password. Requests on such a connection must still be refused.
+    /// </summary>
     [Fact]
     public async Task A_connection_from_before_the_node_caught_up_is_not_relayed_without_a_certificate()
     {

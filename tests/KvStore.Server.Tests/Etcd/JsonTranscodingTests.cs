@@ -28,7 +28,9 @@ public sealed class JsonTranscodingTests
                 .Select(method => $"/{method.Service.FullName}/{method.Name}").Order(),
             GatewayPaths.Methods.Values.Distinct().Order());
 
-    /// <summary>The library's formatter needs reflection, so only tests can use it.</summary>
+    /// <summary>
+    /// The server has its own JSON formatter, because the one in the protobuf library needs reflection.
+    /// </summary>
     [Fact]
     public void Random_messages_of_every_type_match_the_formatter_of_the_protobuf_library()
     {

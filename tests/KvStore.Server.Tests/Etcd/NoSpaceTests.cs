@@ -73,7 +73,8 @@ public sealed class NoSpaceTests : IAsyncLifetime
         await Patiently.UntilAsync(async () => await IsRefusedAsync("probe", 1), "a put is refused");
         var range = (await _client.Cluster.MapAsync()).Ranges
             .Last(place => place.Keyspace == "default" && place.Keys.Start.Span.SequenceCompareTo("a/old"u8) <= 0);
-        // Each group notices a full disk by itself. Until then, it refuses the whole batch, and the SDK sends it again.
+        // Each group detects a full disk separately. Until it has, it refuses a batch of puts and deletes as a whole.
+        // The SDK would retry, but this test sends the batch without the SDK.
         foreach (var server in _nodes.Servers)
             await Patiently.UntilAsync(() => server.Node!.SpaceAlarms.IsAnyDiskFull(new(range.Group)),
                 "the group has noticed the full disk");

@@ -66,7 +66,7 @@ public sealed class ConnectionLimitTests
         Assert.True(limit.TryEnter());
     }
 
-    /// <summary>Returns when the node has closed the connection, too.</summary>
+    /// <summary>Opens a connection, half-closes it, and waits until the node has closed it too.</summary>
     private static void ConnectAndEnd(IPEndPoint port)
     {
         using var stranger = new Socket(port.AddressFamily, SocketType.Stream, ProtocolType.Tcp);

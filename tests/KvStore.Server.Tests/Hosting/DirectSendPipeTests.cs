@@ -78,7 +78,10 @@ public sealed class DirectSendPipeTests : IDuplexPipe, IDisposable
         return true;
     }
 
-    /// <summary>Checks that the bytes from the socket, followed by those in the pipe, are the written ones.</summary>
+    /// <summary>
+    /// Closes the connection, and returns the number of bytes that were sent directly to the socket. Asserts that these
+    /// bytes, followed by those left in the pipe, equal the written bytes.
+    /// </summary>
     private async Task<long> CloseAndCountSentAsync()
     {
         await _direct.CompleteAsync();

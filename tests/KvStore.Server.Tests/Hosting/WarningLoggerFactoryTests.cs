@@ -39,7 +39,10 @@ public sealed class WarningLoggerFactoryTests
         Assert.Equal([told], log.Levels);
     }
 
-    /// <summary>The exceptions come from the real gRPC server, because they have no types of their own.</summary>
+    /// <summary>
+    /// The test makes a real gRPC server throw the exceptions, because they have no dedicated types by which the logger
+    /// could recognize them.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -107,7 +107,8 @@ public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode
         await using var nodes = await SomeNodes.StartAsync(1, 1, options => options with { SessionMebibytesMax = 1 });
         await using (var sdk = await SingleNode.ConnectAsync(nodes.Endpoints)) await sdk.Cluster.UpgradeAsync();
         var api = new ApiClient(Plain, nodes.Endpoints[0]);
-        // These results are too small to be replaced with digests, and 512 of them exceed half of SessionMebibytesMax.
+        // Each of the 512 transactions below returns this value. A result of that size is stored whole and not as a
+        // digest, so together the results exceed half of SessionMebibytesMax.
         await api.PutAsync("a/value", new string('x', 800), "Idempotency-Key: 0", "Idempotency-Sequence: 1");
         const string body = """{"then":[{"get":{"key":"a/value"}},{"delete":{"key":"a/none"}}]}""";
         var responses = await Task.WhenAll(Enumerable.Range(1, 8).Select(async caller =>

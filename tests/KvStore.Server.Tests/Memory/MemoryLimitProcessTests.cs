@@ -54,7 +54,10 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
         await ReportAsync("after the deletion");
     }
 
-    /// <summary>Each watcher reads its own copy of the history, which would take 1 GiB for all of them.</summary>
+    /// <summary>
+    /// Opens 1,000 watches that are never read, and waits until the node is short of memory. Each watch needs its own
+    /// copy of a 1 MiB value, which would take about 1 GiB in total.
+    /// </summary>
     private async Task StallWatchersAsync()
     {
         using var channel = EtcdNode.Dial(_home.Endpoint);

@@ -77,7 +77,10 @@ public sealed class NodeFileMutationTests
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>The reader verifies the decoded text, in which invalid UTF-8 has been replaced.</summary>
+    /// <summary>
+    /// Appends a valid checksum line. Invalid UTF-8 is replaced first, because the reader verifies the checksum of the
+    /// decoded text.
+    /// </summary>
     private static byte[] WithChecksum(byte[] text)
     {
         var decoded = Bytes(Encoding.UTF8.GetString(text));

@@ -4,7 +4,10 @@ using KvStore.Server.Requests;
 
 namespace KvStore.Server.Tests.Pipeline;
 
-/// <summary>The fields of an error survive a relaying node, and the SDK prefers them to the retry delay.</summary>
+/// <summary>
+/// A relaying node preserves the fields of an error, and the SDK relies on these fields rather than on the error's
+/// retry delay.
+/// </summary>
 public sealed class ErrorFieldTests
 {
     [Theory]

@@ -9,7 +9,8 @@ namespace KvStore.Server.Tests.Services;
 public sealed class ReplacementRequestsTests
 {
     /// <summary>
-    /// If a node loses its disk twice within ten seconds, its earlier replacement request is still recorded.
+    /// If a node loses its disk twice within ten seconds, its first replacement request is still recorded. That request
+    /// has already been granted, so the lookup must ignore it.
     /// </summary>
     [Fact]
     public async Task Who_has_the_place_already_asks_for_it_no_more()

@@ -91,7 +91,8 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
         Assert.Equal(ErrorCode.Unavailable, (await AnyCall.MakeAsync(node, "Users/List", null, asRoot)).Code);
         Assert.Equal(ErrorReason.NodeRemoved, (await FrameRefusalAsync(certificate, "root"))?.Reason);
 
-        // The node serves the get, or reports that it is not the leader, only if it has admitted the caller.
+        // Sends a get as a forwarded call, and returns the error, or null if the node admitted the caller. A NotLeader
+        // error also shows that the caller was admitted.
         async Task<Error?> FrameRefusalAsync(string? peer, string user)
         {
             var get = new GetRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") };

@@ -70,7 +70,7 @@ internal sealed class End : IFrameReceiver, IDisposable
     public PeerFrame Take() =>
         _received.TryTake(out var frame, TimeLimit) ? frame : throw new TimeoutException("no frame came");
 
-    // Frames are dropped until the link is up, as Raft expects.
+    // Sends frames until one arrives, because the transport drops frames until the link is up.
     public void SendUntilReceived(End other)
     {
         var end = DateTime.UtcNow + TimeLimit;

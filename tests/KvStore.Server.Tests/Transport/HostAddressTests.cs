@@ -100,7 +100,10 @@ public sealed class HostAddressTests : IAsyncLifetime
         source.SendUntilReceived(target);
     }
 
-    /// <summary>Linux drops the connection requests of a listener whose backlog is full.</summary>
+    /// <summary>
+    /// Makes a port drop connection requests. Linux drops them when a listener's backlog is full, so the method creates
+    /// a listener and fills its backlog.
+    /// </summary>
     private void DropPackets(int port)
     {
         Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp),

@@ -69,7 +69,8 @@ public sealed class WatchContinuityTests : IDisposable
             await client.Cluster.MergeRangesAsync(parts[0].Id, parts[1].Id, KvMergeMode.DiscardHistory);
         }
 
-        // The event id contains the revision and the range id, each of which may have grown by a byte.
+        // Wait until the node has one watch again and the event id is about as short as before the split. The id
+        // contains the revision and the range id, each of which may have grown by a byte.
         await Patiently.UntilAsync(
             async () => (await WriteAsync("a")).Length <= first.Length + 3 && node.Watches.Count == 1, "joined");
 

@@ -58,7 +58,7 @@ public sealed class CutTransactionModelTests
         Assert.Equal(state, neverRestarted.Machine.CaptureState());
     }
 
-    /// <summary>Everything but the revisions, which differ between ranges.</summary>
+    /// <summary>Formats a result for comparison. Revisions are omitted, because they differ between ranges.</summary>
     private static string Describe(CommandResult result) => result.Status == CommandStatus.Ok
         ? $"{result.Flag} {WithoutRevisions(result.Response())}" : $"{result.Status} {result.Refusal()}";
 

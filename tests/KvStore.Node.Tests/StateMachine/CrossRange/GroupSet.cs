@@ -114,7 +114,9 @@ internal sealed class GroupSet : IDisposable
             ulong second = 0) => Set.Apply(Coordinator.Value,
             Steps.Decide(new RangeRoute(Plan.FirstRange.Id, Epoch), session, 1, sequence, fence, second));
 
-        /// <summary>Finishes the other parts, and then forgets the commit.</summary>
+        /// <summary>
+        /// Finishes the parts in all groups except the coordinator, and then makes the coordinator forget the commit.
+        /// </summary>
         public void Finish(CommandResult decided)
         {
             for (var part = 0; part < Plan.Parts.Count; part++)
@@ -122,7 +124,10 @@ internal sealed class GroupSet : IDisposable
             Set.Apply(Coordinator.Value, new() { ForgetCommits = new() { Attempts = { Steps.Id.ToRecord() } } });
         }
 
-        /// <summary>Lets a participant ask for the outcome of its part and apply it. True for a commit.</summary>
+        /// <summary>
+        /// Makes a participant ask the coordinator for the outcome and apply it. Returns true if the transaction has
+        /// committed.
+        /// </summary>
         public bool Resolve(ulong group)
         {
             var part = Set[group].Machine.Parts.Open!.Find(Steps.Id)!;

@@ -105,7 +105,9 @@ internal sealed class HandOffHarness : IDisposable
     public void RunUntil(HandOff handOff, Func<CommandResult, bool> isFarEnough) =>
         _ = Drive(handOff.Id).Any(isFarEnough);
 
-    /// <summary>Takes one step at a time. It can begin at any point of a hand-off, as a new leader does.</summary>
+    /// <summary>
+    /// Runs a hand-off one step per enumerated result. Like a new leader, it can resume the hand-off at any point.
+    /// </summary>
     public IEnumerable<CommandResult> Drive(ulong id)
     {
         if (Map.FindHandOff(id) is { Phase: HandOffPhase.Copying } copying)

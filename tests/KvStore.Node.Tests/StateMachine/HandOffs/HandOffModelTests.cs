@@ -92,7 +92,10 @@ public sealed class HandOffModelTests
             _answers.Add(new Answered(key, session, _sequence, result, _merges));
         }
 
-        /// <summary>Several records have one revision, so chunks end inside revisions.</summary>
+        /// <summary>
+        /// Writes four keys in one transaction. Their records share a revision, so a hand-off chunk can end in the
+        /// middle of a revision.
+        /// </summary>
         private void PutMany()
         {
             var unit = AnyUnit();

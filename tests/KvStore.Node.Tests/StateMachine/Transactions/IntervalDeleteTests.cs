@@ -56,7 +56,10 @@ public sealed class IntervalDeleteTests : IDisposable
         Assert.Equal(status, _whole.Apply(Txn.Command(transaction)).Status);
     }
 
-    /// <summary>The number of visited keys is part of the result of a prepared part, and so of the hash.</summary>
+    /// <summary>
+    /// The number of visited keys must be exact, because it is in the result of a prepared transaction part and
+    /// therefore affects the state hash.
+    /// </summary>
     [Fact]
     public void Counting_stops_at_the_first_key_beyond_the_limit()
     {
@@ -72,7 +75,10 @@ public sealed class IntervalDeleteTests : IDisposable
         Assert.Equal(151, reads.Visited);
     }
 
-    /// <summary>An interval that contains an earlier write of its transaction is deleted key by key.</summary>
+    /// <summary>
+    /// Deletes the same random keys in both groups, and compares the results. In one group, the interval includes a key
+    /// that the transaction has already deleted, which forces deletion key by key.
+    /// </summary>
     private void DeleteRandomInterval(Random random)
     {
         var first = random.Next(Keys);

@@ -31,7 +31,9 @@ internal static class Txn
     public static TransactionOperation DeleteAll(string start, string end) =>
         new() { Delete = new TransactionDelete { Key = Bytes(start), End = Bytes(end), ReturnPrevious = true } };
 
-    /// <summary>Unlike <see cref="DeleteAll"/>, it returns no previous values.</summary>
+    /// <summary>
+    /// Deletes an interval. Unlike <see cref="DeleteAll"/>, the operation returns no previous values.
+    /// </summary>
     public static TransactionOperation DeleteInterval(string start, string end) =>
         new() { Delete = new TransactionDelete { Key = Bytes(start), End = Bytes(end) } };
 

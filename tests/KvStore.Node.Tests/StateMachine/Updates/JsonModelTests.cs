@@ -129,7 +129,9 @@ public sealed class JsonModelTests
         select "/" + segment.Replace("~", "~0", StringComparison.Ordinal)
             .Replace("/", "~1", StringComparison.Ordinal)));
 
-    /// <summary>Returns a path from the array that holds the document. Most of its segments exist.</summary>
+    /// <summary>
+    /// Returns a random path that starts at the array that wraps the document. Most of its segments exist.
+    /// </summary>
     private string[] NextPath(JsonNode? node)
     {
         List<string> path = ["0"];

@@ -59,7 +59,8 @@ public sealed class AgeingTests : IAsyncLifetime
             }, "the history has expired");
             oldest = newest;
             await AssertExpiredAsync(expiring, token, lease);
-            // Open connections outlive their certificate, so only a new one shows that the SDK has reloaded it.
+            // Open connections outlive their certificate, so only a new connection shows that the SDK has loaded the
+            // renewed certificate.
             Assert.NotNull(await unconnected.GetAsync("a"));
 
             await WriteAsync();

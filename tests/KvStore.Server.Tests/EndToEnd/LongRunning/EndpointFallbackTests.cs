@@ -46,7 +46,9 @@ public sealed class EndpointFallbackTests(UserCluster cluster) : IClassFixture<U
         Assert.Equal("2", error.Trailers.GetValue("kvstore-node"));
     }
 
-    /// <summary>The kernel completes each connection, and nothing ever reads from it.</summary>
+    /// <summary>
+    /// Returns a listener that never responds. The kernel completes each connection, but nothing reads from it.
+    /// </summary>
     internal static Socket SilentListener()
     {
         var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

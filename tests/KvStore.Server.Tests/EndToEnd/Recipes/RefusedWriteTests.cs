@@ -50,7 +50,8 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         Assert.Equal(0, await new KvSemaphore(_client, "s", 2).CountHeldAsync());
         Assert.Equal(0, await stream.ConsumeBatchAsync("g", (_, _) => Task.CompletedTask));
 
-        // The node asks for a retry delay of 1 s, so this call fails with the first refusal or that of a retry.
+        // The node asks for a retry delay of 1 s, so the put may be retried within its timeout. It must still fail with
+        // the node's refusal.
         var refusal = await Assert.ThrowsAnyAsync<KvException>(async () =>
             await _client.PutAsync("a", "1", new KvWriteOptions { Timeout = TimeSpan.FromSeconds(3) }));
         Assert.Equal(KvErrorReason.DiskFull, refusal.Reason);

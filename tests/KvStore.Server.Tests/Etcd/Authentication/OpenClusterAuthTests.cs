@@ -42,7 +42,8 @@ public sealed class OpenClusterAuthTests
         Assert.Empty((await leases.TimeToLiveAsync(new() { Keyspace = "etcd", Lease = lease, Keys = true })).Keys);
         await client.PutAsync("k", "the other keyspaces stay open");
 
-        // Without TLS, any client can claim to be a forwarding node, which must prove the user with a token.
+        // Without TLS, any client can claim to be a forwarding node. A forwarded request must therefore carry the
+        // user's token.
         var claim = new Metadata { { "kvstore-forwarded", "1" }, { "kvstore-caller", "3,1,127.0.0.1,0" } };
         await FailsAsync(StatusCode.Unauthenticated,
             keys.GetAsync(new() { Keyspace = "etcd", Key = Bytes("k") }, claim));

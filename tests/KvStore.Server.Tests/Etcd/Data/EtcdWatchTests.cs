@@ -98,7 +98,7 @@ public sealed class EtcdWatchTests(EtcdNode node) : IClassFixture<EtcdNode>, IDi
         var newest = await _etcd.PutAsync("future");
         Assert.Equal(newest, (await _stream.CreateAsync(Of(Key("future"), newest + 3))).Header.Revision);
         await _stream.RequestProgressAsync();
-        // This confirmation shows that the progress request was ignored.
+        // The next response confirms this second watch, which shows that the server ignored the progress request.
         await _stream.CreateAsync(Of(Key("other")));
         for (var i = 0; i < 3; i++) await _etcd.PutAsync("future");
 
