@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Chart;
 
-/// <summary>Installs the chart with certificates from a fake cert-manager, and with zones from its values.</summary>
+/// <summary>
+/// Installs the chart with certificates from a fake cert-manager, and with zones that are set in the Helm values.
+/// </summary>
 internal static class CertManagerScenario
 {
     public static async Task RunAsync(InstalledRelease release, Kubelet kubelet)

@@ -13,7 +13,7 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
     {
         ["KUBERNETES_SERVICE_HOST"] = ApiServer.Host, ["KUBERNETES_SERVICE_PORT"] = ApiServer.Port,
         ["HOME"] = "/home/app",
-        // These variables matter only if the programs run on the .NET runtime instead of being compiled natively.
+        // The DOTNET_ variables matter only if the programs run on the .NET runtime instead of being compiled natively.
         ["DOTNET_ROOT"] = "/opt/dotnet", ["DOTNET_TieredPGO"] = "0",
         ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
     };

@@ -18,7 +18,9 @@ internal sealed class CountingLoad
         _callers = Task.WhenAll(callers);
     }
 
-    /// <summary>Returns a summary.</summary>
+    /// <summary>
+    /// Stops the load, and returns a line with the number of calls and the duration of the slowest one.
+    /// </summary>
     public async Task<string> StopAsync()
     {
         _isStopping = true;

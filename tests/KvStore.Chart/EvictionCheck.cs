@@ -1,6 +1,9 @@
 namespace KvStore.Chart;
 
-/// <summary>While one of three nodes is Pending, no other may be evicted, whether it is ready or not.</summary>
+/// <summary>
+/// Checks the disruption budget: while one of three node pods is Pending, neither of the other two may be evicted,
+/// whether it is ready or not.
+/// </summary>
 internal static class EvictionCheck
 {
     private const string Pod = $"{ApiServer.Namespace}/pods/kvstore-1-0";

@@ -13,7 +13,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     public async Task RunAsync()
     {
         await TimeAsync("install", InstallAsync);
-        // These checks read the kubeconfig file, which the installation rewrites.
+        // ValueChecks reads the kubeconfig file, so it starts only after the installation has rewritten that file.
         var values = ValueChecks.RunAsync();
         await using var app = await release.ConnectAsync("app");
         await app.PutAsync("app/greeting", "hello");
@@ -57,7 +57,8 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         var (token, replicas) = (await TokenAsync(), await ReplicasAsync());
         kubelet.TakeFewestReady();
         await Shell.RunAsync("kubectl create secret generic master-key --from-literal=key=$(openssl rand -base64 32)");
-        // The rotation needs further values, and the same restart also enables encryption and service accounts.
+        // The CA rotation needs additional Helm values. To save restarts, this upgrade sets them, and also enables
+        // encryption and service accounts.
         var accounts = InstalledRelease.CommandsOf("Sign in with service accounts");
         await Shell.RunAsync($"kubectl create namespace shop; {InstalledRelease.CommandsOf("Upgrade").Single()} "
             + $"{RotationCheck.Values} --set encryption.keySecret=master-key --set 'tls.clients={{shop/app}}'"

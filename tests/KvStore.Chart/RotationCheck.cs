@@ -1,6 +1,8 @@
 namespace KvStore.Chart;
 
-/// <summary>Follows the manual after the CA has been replaced, and checks the secrets that pods mount.</summary>
+/// <summary>
+/// Runs the manual's section "Rotate the CA" after the CA has been replaced, and checks the secrets that pods mount.
+/// </summary>
 internal static class RotationCheck
 {
     /// <summary>Nodes and clients load changed files within ten seconds.</summary>

@@ -2,7 +2,10 @@ using KvStore.Client;
 
 namespace KvStore.Chart;
 
-/// <summary>An application in the namespace "shop" that has only its service account and the delivered CA.</summary>
+/// <summary>
+/// Checks an application in the namespace "shop" whose only credentials are its service account and the CA certificate
+/// that the chart delivers there.
+/// </summary>
 internal static class ServiceAccountCheck
 {
     private const string Shop = "/api/v1/namespaces/shop", Audience = "--audience kvstore.kvstore";

@@ -1,6 +1,9 @@
 namespace KvStore.Chart;
 
-/// <summary>Values that the schema must refuse, and others whose objects the API server must accept.</summary>
+/// <summary>
+/// Checks that the chart's schema refuses invalid Helm values, and that the API server accepts the objects that valid
+/// values produce.
+/// </summary>
 internal static class ValueChecks
 {
     private const string Template = "helm template other config/helm/kvstore --namespace values";

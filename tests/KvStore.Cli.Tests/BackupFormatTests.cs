@@ -8,7 +8,9 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Locations that are shared with a release that knows only backup format 1.</summary>
+/// <summary>
+/// Tests backup locations that are shared with an earlier release, which can read only backup format 1.
+/// </summary>
 public sealed class BackupFormatTests : IDisposable
 {
     private readonly BackupScene _scene = new(1);

@@ -41,7 +41,8 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
         var second = await store.CreateBackupAsync(client,
             new() { Parallelism = 4, Progress = new FailureAfter(5_000_000) });
 
-        // Release 0.4.0 must not see the unordered file, because it would resume after that file's last key.
+        // A file that is not in key order must be listed outside "files". Release 0.4.0 reads that list, and would
+        // resume the backup after the file's last key.
         Assert.DoesNotContain(progress["files"]!.AsArray(), file => (ulong)file!["range"]! != 0);
         Assert.Single(progress["unordered_files"]!.AsArray());
         Assert.Equal([first.Name, second.Name], (await store.ListBackupsAsync()).Select(backup => backup.Name));
@@ -68,7 +69,7 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
         var run = store.RunContinuousBackupAsync(client, new()
         {
             Interval = TimeSpan.FromSeconds(0.1), FullBackup = new() { Keyspaces = ["system"] },
-            // The callback runs between two steps, so the directory is always moved at the same point.
+            // The callback runs between two steps of the backup, so the directory is always moved at the same point.
             OnRestorable = from =>
             {
                 if (Directory.Exists(gone)) restorable.Writer.TryWrite(from);

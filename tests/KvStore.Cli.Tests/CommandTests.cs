@@ -138,7 +138,8 @@ public sealed class CommandTests
         await Expect(2, "bench", "put", "--callers", "0");
         await Expect(3, "get", "a", "--keyspace", "nope");
         await Expect(5, "get", "a", "--endpoints", "127.0.0.1:1");
-        // The timeout also limits connecting, which fails with code 5 if it takes too long on a busy machine.
+        // The timeout is generous because it also limits connecting. A slow connection on a busy machine would give
+        // exit code 5 instead of 6.
         cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, 100)]);
         await Expect(6, "put", "a", "1", "--timeout", "3s");
     }

@@ -98,7 +98,10 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
         await new KV.KVClient(channel).PutAsync(new() { Key = ByteString.CopyFromUtf8("k"), Lease = lease.ID }, root);
     }
 
-    /// <summary>The full backup precedes the changes, so only the log has them.</summary>
+    /// <summary>
+    /// Runs <see cref="ProtectAsync"/> during a continuous backup. The full backup is taken first, so only the backup's
+    /// log contains these changes.
+    /// </summary>
     private async Task ProtectUnderContinuousBackupAsync(SingleNode node)
     {
         await using var client = await node.ConnectAsync();

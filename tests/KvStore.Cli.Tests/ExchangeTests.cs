@@ -6,8 +6,9 @@ namespace KvStore.Cli.Tests;
 /// <summary>Import accepts the output of export, and the round trip loses no data.</summary>
 public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
 {
-    /// <summary>As <c>etcdctl get --prefix "" -w json</c> prints it: two keys, one of them empty and with a
-    /// lease.</summary>
+    /// <summary>
+    /// The output of <c>etcdctl get --prefix "" -w json</c> for two keys, one of which has an empty value and a lease.
+    /// </summary>
     private const string EtcdAnswer = """
         {"header":{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":4,"raft_term":2},"kvs":[{"key":"ZS8x","create_revision":2,"mod_revision":2,"version":1,"value":"b25l"},{"key":"ZS8y","create_revision":3,"mod_revision":4,"version":2,"lease":7587862094012345862}],"count":2}
         """;

@@ -92,7 +92,7 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
         await cluster.DoAsync("user add bom --with-password", Marked + "\r\n");
         await cluster.DoAsync($"user whoami --user bom --password-file {file}");
 
-        // Earlier releases kept the byte order mark in the password that they set.
+        // Earlier releases stored the byte order mark as part of the password. Such a password must still work.
         await using var root = await Client.KvClient.ConnectAsync(cluster.Address,
             cluster.Authority.ClientOptions(cluster.Authority.Make("other", "kvstore://test/client/root")));
         await root.Users.SetPasswordAsync("bom", Marked);

@@ -13,7 +13,8 @@ public sealed class LocalPermissionsTests
     public async Task Only_the_owner_can_access_the_files_of_a_local_cluster_and_its_node()
     {
         var home = Directory.CreateTempSubdirectory("kvctl-test-");
-        // The node also binds the ports 100 and 200 above this one. No other test's port block uses those.
+        // The node also binds the ports 100 and 200 above its base port, ports[20]. No other test's port block uses
+        // those.
         using var ports = PortBlock.Claim(21);
         try
         {

@@ -65,7 +65,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         await SaveAsync(some, ["orders"], () => Task.CompletedTask);
         await RunAsync($"backup stop {_backups}/some");
 
-        // The log of all keyspaces resumes, and its recovery points for a healthy keyspace advance.
+        // The continuous backup of all keyspaces resumes, and a new write to a healthy keyspace becomes restorable.
         await _client.Keyspace("orders").PutAsync("late", "1");
         var options = new KvRestoreOptions
         {

@@ -153,7 +153,10 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
     private static async Task<List<string>> ReadAsync(IKvOperations keys, string prefix) =>
         await keys.ScanAsync(prefix).Select(entry => $"{entry.KeyText}={entry.ValueText}").ToListAsync();
 
-    /// <summary>Writes every other key, so that the parts of a split have revisions without a write.</summary>
+    /// <summary>
+    /// Writes every second key of the prefix and deletes one key. After a split, each of the new ranges therefore has
+    /// revisions in which none of its keys was written.
+    /// </summary>
     private async Task WriteAsync(string prefix, int round)
     {
         foreach (var n in (int[])[0, 6, 2, 4]) await _client.PutAsync($"{prefix}{n + round % 2}", $"{round}");

@@ -5,7 +5,10 @@ using KvStore.Backup.Files;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>The fast parser of backup lines agrees with the JSON reader, or leaves the line to it.</summary>
+/// <summary>
+/// The fast parser for the lines of a backup must either return the same entry as the JSON reader, or decline the line
+/// so that the JSON reader parses it.
+/// </summary>
 public sealed class PlainEntryLineTests
 {
     [Fact]

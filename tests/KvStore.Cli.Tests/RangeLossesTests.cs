@@ -3,7 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Group 1 keeps its quorum with node 1, and group 2 is taken over by node 2.</summary>
+/// <summary>
+/// Tests the report of which ranges can lose data in a recovery from quorum loss. Group 1 keeps its quorum with node 1,
+/// and group 2 is recovered from its replica on node 2.
+/// </summary>
 public sealed class RangeLossesTests
 {
     private const string RecentWrites = "any writes that the replica of group 2 on node 2 has not received";

@@ -9,8 +9,9 @@ namespace KvStore.Cli.Tests;
 public sealed class RangeReadCursorTests
 {
     /// <summary>
-    /// Each call reaches a node that may know only key order, has its own order within a revision, serves any part of
-    /// the range, and may fail after any response. The reader may also restart from its token.
+    /// Each call reaches a random simulated node. That node may support only key order, orders the keys of one revision
+    /// arbitrarily, may serve only a part of the range, and may fail after any response. The reader may also restart
+    /// from its resume token.
     /// </summary>
     [Fact]
     public void Each_key_is_returned_once_across_failures_splits_and_releases()

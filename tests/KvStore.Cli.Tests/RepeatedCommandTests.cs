@@ -112,7 +112,8 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         var running = _nodes[0];
         var directory = Path.GetDirectoryName(running.Options.DataDirectory)!;
         var store = new LocalClusterDirectory(directory, directory);
-        // The node runs in this process. kvctl recognizes a node's process by the configuration file in its arguments.
+        // kvctl recognizes a node's process by the configuration file in its arguments. The real node runs inside the
+        // test process, so an idle shell with that argument takes its place.
         using var process = Process.Start(
             new ProcessStartInfo("/bin/sh", ["-c", "read never", store.ConfigFile(1)])
             {

@@ -4,7 +4,10 @@ using ZstdSharp;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>The benchmarks' figures for disk space and backups hold only if their documents are realistic.</summary>
+/// <summary>
+/// Checks that the benchmarks' JSON documents compress like real ones. The measured figures for disk space and backups
+/// depend on that.
+/// </summary>
 public sealed class BenchmarkDocumentTests
 {
     private const int Documents = 160;

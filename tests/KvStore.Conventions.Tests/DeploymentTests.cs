@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>Properties of the deployment files whose absence only a production machine would reveal.</summary>
+/// <summary>Checks the deployment files for mistakes that would otherwise show only on a production machine.</summary>
 public sealed class DeploymentTests
 {
     [Fact]
@@ -32,7 +32,8 @@ public sealed class DeploymentTests
     [Fact]
     public void Only_one_compose_service_builds_the_image()
     {
-        // The keys of a service have four spaces. Those of the template that all nodes share have two.
+        // The indentation shows where "build:" is: four spaces in a service, and two in the template that all nodes
+        // share.
         var build = Assert.Single(Lines("config/compose/compose.yaml"),
             line => line.TrimStart().StartsWith("build:", StringComparison.Ordinal));
         Assert.StartsWith("    build:", build, StringComparison.Ordinal);

@@ -36,7 +36,8 @@ public sealed class ListAppendHistoriesTests
         }
 
         Assert.InRange(violations, 300, 1200);
-        // Real time does not always reveal the order of concurrent unconditional puts.
+        // The checker may miss a few violations, because real time does not always reveal the order of concurrent
+        // unconditional puts.
         Assert.InRange(missed, 0, violations / 50);
     }
 

@@ -12,7 +12,7 @@ internal sealed class ListHistories(int seed, int keyCount)
     /// <summary>The share of reads that return the previous value of their key.</summary>
     public int StalePercent { get; init; }
 
-    /// <summary>Whether unconditional puts start lists again.</summary>
+    /// <summary>Whether the history includes unconditional puts, which replace a list with a new one.</summary>
     public bool HasPuts { get; init; } = true;
 
     public List<Operation> Generate(int count)

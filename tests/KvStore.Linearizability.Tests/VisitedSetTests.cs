@@ -9,7 +9,8 @@ namespace KvStore.Linearizability.Tests;
 public sealed class VisitedSetTests
 {
     /// <summary>
-    /// Both orders leave the same state, but only the one that starts with the compare-and-swap is valid.
+    /// The put and the compare-and-swap each leave the same state, but only the order that starts with the
+    /// compare-and-swap is valid.
     /// </summary>
     [Theory]
     [InlineData(0)]

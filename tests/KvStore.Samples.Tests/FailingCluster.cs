@@ -56,7 +56,8 @@ public sealed class FailingCluster : IAsyncLifetime
 
         async Task PhaseAsync()
         {
-            // A caller ends early only if its step has failed.
+            // A caller's task completes early only if one of its steps has failed, and awaiting it rethrows that
+            // failure.
             for (var left = completed.CurrentCount + StepsPerPhase; left > 0; left--)
                 await await Task.WhenAny([completed.WaitAsync(), .. callers]);
         }

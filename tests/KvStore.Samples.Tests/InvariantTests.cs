@@ -74,7 +74,8 @@ public sealed class InvariantTests(FailingCluster cluster) : IClassFixture<Faili
             await graph.GrantAsync("staff", "read", document);
             Assert.True(await graph.CheckAsync(user, "read", document));
 
-            // The grant to write is made after the user has left, so no state ever allows the user to write.
+            // The user leaves the team before the write permission is granted, so the concurrent check must never allow
+            // the write.
             var concurrent = graph.CheckAsync(user, "write", document);
             await graph.LeaveAsync(user, team);
             await graph.GrantAsync("staff", "write", document);

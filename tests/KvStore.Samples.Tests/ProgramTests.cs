@@ -10,7 +10,10 @@ namespace KvStore.Samples.Tests;
 [CollectionDefinition(nameof(ProgramTests), DisableParallelization = true), Collection(nameof(ProgramTests))]
 public sealed class ProgramTests
 {
-    /// <summary>The shop is a web service that does not exit, so <see cref="ShopTests"/> checks its README.</summary>
+    /// <summary>
+    /// The names of all samples except Shop. That web service does not exit, so <see cref="ShopTests"/> checks its
+    /// README.
+    /// </summary>
     public static TheoryData<string> Names =>
         [.. new DirectoryInfo(SamplesFolder()).GetDirectories().Select(folder => folder.Name).Except(["Shop"])];
 

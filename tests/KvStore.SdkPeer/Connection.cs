@@ -10,7 +10,7 @@ namespace KvStore.SdkPeer;
 /// <summary>The commands that open and close a client, and the state that the other commands share.</summary>
 internal sealed class Connection
 {
-    /// <summary>The TTL, in seconds, of whatever a scenario does not expect to expire.</summary>
+    /// <summary>The TTL, in seconds, of leases and locks that must not expire during a scenario.</summary>
     public const double LongTtl = 600;
 
     private readonly ConcurrentDictionary<string, IAsyncDisposable> _held = new();

@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.SdkPeer;
 
-/// <summary>An exception in the terms that all SDKs share.</summary>
+/// <summary>An exception, converted to the error format that the drivers of all SDKs report.</summary>
 internal sealed record ErrorReport(string Code, string Message, string? Reason = null, bool IsTransient = false,
     bool OutcomeUnknown = false, long? CurrentValue = null)
 {

@@ -5,7 +5,8 @@ using KvStore.SdkPeer;
 
 var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 Dictionary<string, object[]> clients = [];
-// The classes are not named here, because a build for an earlier release omits those that its SDK cannot compile.
+// The command classes are found by reflection, because a build for an earlier release omits the classes that do not
+// compile against its SDK.
 var commandTypes = typeof(Connection).Assembly.GetTypes()
     .Where(type => type.GetConstructor([typeof(Connection)]) is not null).ToList();
 while (Console.ReadLine() is { } line)

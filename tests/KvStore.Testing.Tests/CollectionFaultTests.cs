@@ -5,7 +5,10 @@ using static KvStore.Testing.Tests.Member;
 
 namespace KvStore.Testing.Tests;
 
-/// <summary>The seed fixes each writer's operations and the faults, but not how they interleave.</summary>
+/// <summary>
+/// Tests collections under concurrent writers and node failures. The seed determines each writer's operations and the
+/// faults, but not how they interleave.
+/// </summary>
 public sealed class CollectionFaultTests
 {
     private const int Members = 350, Writers = 4, WritesPerPhase = 12;

@@ -147,7 +147,8 @@ public sealed class IndexedCollectionTests(OneNode node)
         var query = new KvCollectionQuery { Equal = ["ui"] };
         List<string> seen = [];
 
-        // The root client's transaction also shows that the collection keeps its prefix.
+        // The transaction belongs to the client without a prefix, which also checks that the collection still applies
+        // its own prefix.
         await node.Cluster.Client.RunAsync(async tx =>
         {
             await issues.DeleteAsync(tx, [1]);

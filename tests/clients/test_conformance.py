@@ -24,7 +24,7 @@ RUNS = {
     for variant in [*(["together"] if scenario.together else scenario.flavours), "planted"]
 }
 PLANTED_RUNS_MAX = 3
-"""A busy machine can hide a fault that depends on timing."""
+"""How often a scenario may run with its planted fault, because a busy machine can hide a timing-dependent one."""
 
 
 def run(scenario: Scenario, drivers: list[Driver], rival: Driver) -> None:

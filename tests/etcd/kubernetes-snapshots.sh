@@ -11,7 +11,7 @@ first=http://127.0.0.1:$((base_port + 3)) second=http://127.0.0.1:$((base_port +
 
 objects() { k get namespaces,configmaps,secrets,events,clusterroles -A -o json; }
 
-# write_and_stop NAME: leaves the store without a writer, and its objects in a file.
+# write_and_stop NAME: creates objects and an event, saves all objects to objects.json, and kills the API server.
 write_and_stop() { create "$1"; create_event "$1"; objects >objects.json; kill_api_server; }
 
 # resume NAME OLD NEW SECRET EVENTS: compares the stores, starts the API server on the new one, and deletes a secret.

@@ -16,7 +16,8 @@ chmod +x "$wrapper"
 KVSTORE_SERVER=$wrapper start_cluster --secure
 rm "$wrapper"
 
-# The user blue may access every keyspace, so the port selects its keyspace. For the user green, the permission does.
+# The user blue may access every keyspace, so the port that it connects to selects its keyspace. The user green may
+# access only one keyspace, so its permission selects that one.
 certs=$PWD/.kvstore/certs
 {
   for name in blue green; do "$kvctl" keyspace create $name --etcd; done
@@ -30,7 +31,8 @@ certs=$PWD/.kvstore/certs
   "$kvctl" role grant green readwrite --keyspace green --all
 } >setup.out
 
-# control_plane NAME PORT ENDPOINTS: both use the same keys, so each would fail on the objects of the other.
+# control_plane NAME PORT ENDPOINTS: runs the Kubernetes checks as the user NAME. Both control planes use the same keys,
+# so each would fail if it saw the objects of the other.
 control_plane() {
   ETCD_CACERT=$certs/ca.crt ETCD_CERT=$certs/client-$1.crt ETCD_KEY=$certs/client-$1.key \
     KUBE_STRICT=1 KUBE_PREFIX=/registry KUBE_PORT=$2 exec "$kubernetes_checks" "$3" >"$1.out" 2>"$1.err"

@@ -52,7 +52,8 @@ k delete configmap/old secret/old --wait=false >/dev/null
 for kind in configmaps secrets; do
   eventually "the watch on $kind has continued" has_seen $kind.watch 'ADDED:old ADDED:before ADDED:during ADDED:after DELETED:old'
 done
-# Nothing was written to this resource since the restart, so its watch resumes from the oldest position.
+# No service account has been written since the API server's restart, so the watch on service accounts resumes from the
+# oldest revision.
 k create serviceaccount quiet >/dev/null
 eventually "a quiet watch has resumed" is_cached serviceaccounts quiet
 lease=$(etcdctl --endpoints "$endpoints" get /registry/events/default/leased -w fields | sed -n 's/^"Lease" : //p')

@@ -31,7 +31,8 @@ public sealed class AspireTests : IDisposable
         {
             AspireSnippets.AppHost(builder);
             builder.AddKvStore("kept").WithDataDirectory(_data.FullName);
-            // The snippet's project does not exist, so the test takes its place and uses its environment variables.
+            // The project that the snippet adds does not exist, so the test removes that resource and uses its
+            // environment variables to connect.
             var api = builder.Resources.OfType<ProjectResource>().Single();
             builder.Resources.Remove(api);
             await using var app = await builder.BuildAsync(_limit.Token);

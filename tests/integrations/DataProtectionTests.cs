@@ -105,7 +105,8 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
 
         Assert.Equal(TimeSpan.FromMinutes(2), retry.DueTime);
         retry.Fire();
-        // This use starts a reload in the background, which finds the revocation and creates a successor.
+        // Using the protector starts a background reload of the key ring, which finds the revoked key and creates a new
+        // one.
         protector.Protect("secret");
         using var limit = new CancellationTokenSource(Wait.Limit);
         var options = new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver };

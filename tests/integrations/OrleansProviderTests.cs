@@ -10,7 +10,10 @@ using Orleans.Storage;
 
 namespace KvStore.Integrations.Tests;
 
-/// <summary>The contracts of the provider interfaces, on the services of a silo that is never started.</summary>
+/// <summary>
+/// Tests the contracts of Orleans' membership table, grain storage and reminder table. The tests call KvStore's
+/// providers directly, and take them from the services of a silo that is never started.
+/// </summary>
 public sealed class OrleansProviderTests : IClassFixture<SharedNode>, IDisposable
 {
     private static readonly DateTime Noon = new(2030, 1, 1, 12, 0, 0, DateTimeKind.Utc);

@@ -34,7 +34,8 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
                 .GetRequiredFeature<IServerAddressesFeature>().Addresses.Single()));
         Assert.Equal("first", await http.GetStringAsync("/"));
 
-        // Another host registers the second instance, which can therefore still answer after its deregistration.
+        // A separate host registers the second instance, so that instance keeps answering after the host has stopped
+        // and deregistered it.
         await using var second = await StartInstanceAsync("second", _ => { });
         builder = node.CreateBuilder();
         builder.Services.AddKvStoreClient(node.Cluster.ConnectionString);
@@ -102,7 +103,8 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
 
         await cluster.Nodes[0].KillAsync();
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
-        // Another URL gets a new provider, as every name does when IHttpClientFactory replaces its handler.
+        // A different URL makes the resolver create a new provider. The same happens for every name when
+        // IHttpClientFactory replaces its handler.
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "https://stock"));
 
         await cluster.Nodes[0].RestartAsync();
@@ -157,7 +159,10 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         await refreshed.WaitAsync(Wait.Limit);
     }
 
-    /// <summary>The handler reports no changes, but it uses round robin, so a few requests show its list.</summary>
+    /// <summary>
+    /// Sends requests until exactly the expected instances answer. The HTTP handler does not expose its endpoints, but
+    /// it uses them round-robin, so a few requests reveal them all.
+    /// </summary>
     private static async Task UntilServedByAsync(HttpClient http, params string[] expected)
     {
         using var limit = new CancellationTokenSource(Wait.Limit);

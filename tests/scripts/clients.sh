@@ -36,7 +36,8 @@ stop_clusters() { for cluster in app plain; do env -C "$directory/$cluster" "$kv
 trap 'stop_clusters; rm -rf "$directory"' EXIT
 node_tools=$sdks/clients/typescript/node_modules
 
-# The file names show that both packages have the version of the release.
+# The packages are installed by file names that contain the version, which checks that both have the version of the
+# release.
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' "$sdks/Directory.Build.props")
 if [ "$sdks" = "$root" ] && is_test_run; then
   pack_once "$directory"
@@ -70,7 +71,8 @@ run_suite() {
     timeout 30m pytest --quiet -p no:cacheprovider "$@" test_conformance.py | sed -E '$ s/^/= /'
 }
 if [ "$sdks" != "$root" ]; then
-  # The driver also calls methods that the release does not have, and the planted faults fit only the current SDK.
+  # Skip type checking, because the driver also calls methods that the earlier release does not have. Skip the planted
+  # faults, because they apply only to the current SDK.
   "${tsc[@]}" --noCheck driver.ts
   run_suite -k 'not planted' --tb=no "$@"
   exit

@@ -73,7 +73,7 @@ while read -r example; do
     "kvctl issuer grant "*) secured "$trust && $example" ;;
     "kvctl cert revoke "*) secured "rm -r certs && ln -s .kvstore/certs . && kvctl cert create client app && $example" ;;
     "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) secured "$example" ;;
-    "kvctl kubernetes "*) continue ;; # These run only in pods, as chart.sh does.
+    "kvctl kubernetes "*) continue ;; # These run only in pods, which chart.sh tests.
     "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster, which the drill in manual.sh has.
     "kvctl queue "*) run "kvctl put queue/mails/sequence 0"; run "$example" ;;
     "kvctl watch "*) written "$example" ;;

@@ -101,7 +101,8 @@ same $code 5 "lock without a command, lost"
 
 # In a terminal: Ctrl-C reaches the command and not kvctl, and the command can read.
 if command -v script >/dev/null; then
-  # On a single CPU without wake-up preemption, the command runs before kvctl continues.
+  # The command must own the terminal from its start. On a single CPU without wake-up preemption, it runs before kvctl
+  # continues, which exposes a late handover.
   if printf '%s\n' "glibc 2.35" "$(getconf GNU_LIBC_VERSION)" | sort -CV; then
     processor=$(grep -oP '^Cpus_allowed_list:\s*\K\d+' /proc/self/status)
     script -qec "exec taskset -c $processor chrt --batch 0 '$kvctl' lock job -- cat /proc/self/stat >'$directory/out'" /dev/null </dev/null >"$directory/err"

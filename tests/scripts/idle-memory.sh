@@ -10,7 +10,7 @@ trap '"$kvctl" local down --wipe --directory "$directory" >/dev/null; rm -rf "$d
 total=0
 for node in 1 2 3; do
   pid=$(pgrep -f "$directory/node-$node.json")
-  # The median of nine samples, one after each of nine calls, ignores a passing peak.
+  # Take the median of nine samples, one after each get, so that a brief peak in memory does not count.
   resident=$(for _ in {1..9}; do "$kvctl" get a >/dev/null; awk '/^VmRSS:/ { print int($2 / 1000) }' "/proc/$pid/status"; done | sort -n | sed -n 5p)
   echo "node $node: $resident MB"
   [ "$resident" -lt 150 ] || exit 1

@@ -18,7 +18,8 @@ fail() { echo "$1"; tail -n 5 ./*.log; exit 1; }
 manifest=$root/config/kubernetes/nodes.yaml
 
 kvctl() { "$kvctl" "$@"; }
-# This fake kubectl supports what those commands need: reading a service's address and creating a secret from files.
+# This fake kubectl supports what the commands in the comments of kustomization.yaml need: reading a service's address
+# and creating a secret from files.
 kubectl() {
   case $* in
     *"get service"*) echo "127.0.1.${5#kvstore-}" ;;

@@ -13,7 +13,8 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
   build_product
   build_solution
-  # Otherwise the tools could try to build themselves inside the network namespace, where no restore works.
+  # Mark the tools as up to date, so that they do not try to rebuild themselves inside the network namespace, where
+  # packages cannot be restored.
   touch -c "$jepsen_dll" "$simulation_dll" "$metamorphic_dll"
   snippets=$(mktemp -d)
   trap 'rm -rf "$snippets"' EXIT
@@ -49,28 +50,29 @@ elsewhere() {
   case $1 in
     "tools/soak tests") ;;                                     # It runs tools/test.
     tools/test*) ;;                                            # It runs this script.
-    "tools/up --native"*) ;;                                   # tools/test --all builds the same programs
+    "tools/up --native"*) ;;                                   # tools/test --all builds the same programs.
     tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # These need minutes on an idle machine.
-    tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh
-    docker*|*localhost:8301*) ;;                               # container.sh
+    tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh tests these.
+    docker*|*localhost:8301*) ;;                               # container.sh tests these.
     *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # These run only if they are installed.
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
-    *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted
-    "tools/jepsen suite"*) ;;                                  # tools/test --all
+    *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted run these.
+    "tools/jepsen suite"*) ;;                                  # tools/test --all runs this.
     *) return 1 ;;
   esac
 }
 
-# options_exist COMMAND: a fault run must fail only for its missing server, and a simulation is cut to one second.
+# options_exist COMMAND: checks the options of a long-running command without running it in full. A fault run gets a
+# server path that does not exist and must fail only for that reason. A simulation is cut to one second.
 options_exist() {
   local words code=0
   read -ra words <<<"$1"
   case $1 in
     *[A-Z]*) return ;; # The command has a placeholder, such as FILE.
-    "tools/soak simulation"*) return ;; # simulation.sh is its short form
+    "tools/soak simulation"*) return ;; # simulation.sh runs the short form of this command.
     "tools/simulate metamorphic contention") [ "${KV_TEST_SIZE:-}" = full ] || words+=(--runs 1) ;;
-    tools/simulate\ metamorphic*) words+=(--help) ;; # The names of the other options are checked first.
+    tools/simulate\ metamorphic*) words+=(--help) ;; # With --help, the program still rejects unknown options.
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
     tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
       case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac
@@ -168,15 +170,15 @@ tools/down --wipe >"$home/out" 2>"$home/err"
 export KVSTORE_WalSegmentMebibytes=8
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   ! grep -qxF "$page" <<<"$first_pages" || continue
-  case $page in docs/operating/containers.md) continue ;; esac # container.sh
-  case $page in docs/operating/kubernetes.md) continue ;; esac # chart.sh
+  case $page in docs/operating/containers.md) continue ;; esac # container.sh tests this page.
+  case $page in docs/operating/kubernetes.md) continue ;; esac # chart.sh tests this page.
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac
-  case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh, which has a store for it
+  case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh tests this page against an S3 store.
   if grep -q '^```sh$' "$root/$page"; then
     case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in
       # A page that begins with tools/up expects a new cluster.
       tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;;
-      # These pages need no running cluster.
+      # Pages that begin with one of these commands need no running cluster.
       "tools/down --wipe"*|tools/bench*|tools/jepsen*|tools/simulate*|tools/pack*|"kvctl local up "*) ;;
       *) tools/up >"$home/out" 2>"$home/err" || fail "tools/up" ;;
     esac

@@ -101,7 +101,8 @@ cat >nuget.config <<END
 END
 
 package() { echo "<PackageReference Include=\"$1\" Version=\"$2\" />"; }
-# service DIRECTORY CLIENT_VERSION
+# service DIRECTORY CLIENT_VERSION: creates a project that uses the client and server packages beside other gRPC
+# packages.
 service() {
   project "$1" "$(package KvStore.Client "$2")" "$(package KvStore.Server "$version")" "$(package Grpc.AspNetCore 2.85.0)" "$(package Google.Protobuf 3.36.2)"
   service_program >"$1/Program.cs"
@@ -143,9 +144,10 @@ cat >other/Directory.Packages.props <<END
   <ItemGroup><PackageVersion Include="Grpc.AspNetCore" Version="2.85.0" /></ItemGroup>
 </Project>
 END
-# references CHECKOUT
+# references CHECKOUT: prints the project references to the client and the server of that checkout.
 references() { for name in Client Server; do echo "<ProjectReference Include=\"$1/src/KvStore.$name/KvStore.$name.csproj\" />"; done; }
-# The copy is only restored, and the programs use the checkout's own build, which saves compiling the server again.
+# The project that references the copied checkout is restored but not built. The two projects that are built reference
+# the real checkout, whose server is already compiled.
 project other/copied "$(references "$directory/other/kvstore")" '<PackageReference Include="Grpc.AspNetCore" />'
 quietly dotnet restore other/copied -m:1 -p:NuGetAudit=false
 project other/central "$(references "$root")" '<PackageReference Include="Grpc.AspNetCore" />'
@@ -197,7 +199,8 @@ if [ "${KV_TEST_SIZE:-}" = full ]; then
 fi
 quietly "$kvctl" local down --directory cluster
 
-# The HTTP API of the released server 0.5.0 runs on the application's SDK, so all of its routes are checked with this one.
+# The server package 0.5.0 implements its HTTP API with the SDK version that the application installs. All of its routes
+# are therefore checked with the current SDK.
 if has_commit 0.5.0; then
   cmp "released/$output/KvStore.Client.dll" "$packages/kvstore.client/$version/lib/net10.0/KvStore.Client.dll"
   KVCTL=$release_kvctl KVSTORE_SERVER=$directory/released/$output/app KVCOMPAT_PORT=$((base_port + 5)) quietly bash "$root/tests/releases/0.5.0/programs/http.sh"

@@ -3,7 +3,7 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/building.sh"
-# Publishing the portable programs would replace the ones that other tests are running.
+# With KV_CPU set, building the archive's portable programs would replace the programs that other tests are running.
 [ -z "${KV_CPU:-}" ] || { echo "skipped release-archive: KV_CPU is set"; exit 0; }
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT

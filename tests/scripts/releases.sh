@@ -90,7 +90,8 @@ run_released_binaries() {
   stop
 }
 
-# The programs above are compiled against the current SDK, so this shows that a released binary can still call the server.
+# Runs the kvctl of an earlier release against the current server. The release's test programs are recompiled against
+# the current SDK, so they do not show that a released binary still works.
 run_previous_kvctl() {
   has_commit "$release" || { echo "skipped the kvctl of release $release: this clone lacks that commit"; return; }
   build_release "$release" {data_claim}>&-

@@ -18,13 +18,13 @@ cd "$home"
 trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $site >down 2>&1 || true; done
   { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 fail() { echo "$1"; tail -n 5 err ./*.log; exit 1; }
-# refused CODE WORDS ARGUMENT…
+# refused CODE WORDS ARGUMENT…: runs kvctl, which must exit with CODE and print WORDS on standard error.
 refused() {
   local code=0
   "$kvctl" "${@:3}" >out 2>err || code=$?
   [ $code -eq "$1" ] && grep -q "$2" err || fail "exit code $code: ${*:3}"
 }
-# store METHOD PATH [OPTION OF curl…]
+# store METHOD PATH [OPTION OF curl…]: sends a signed request directly to the S3 store.
 store() {
   curl -fsS -m 20 -X "$1" "http://127.0.0.1:8333/$2" --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret \
     -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:3}" >out 2>err

@@ -22,7 +22,7 @@ await() {
 key_of() { printf "%-$1s" bench/ | tr ' ' 0; }
 writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
 
-# begin_load LENGTH TRANSPORT
+# begin_load LENGTH TRANSPORT: starts kvctl bench in the background, with keys of LENGTH bytes.
 begin_load() {
   "$kvctl" bench "${every_range[@]}" --operations 100000000 --rate 100 --callers 2 --keys 4 --key-bytes "$1" \
     --transport "$2" --timeout 1m >"load-$1.out" 2>&1 &

@@ -8,10 +8,11 @@ factor=1 failed=0 runs=()
 [ "${KV_TEST_SIZE:-}" != full ] || factor=3
 [ "${1:-}" != long ] || factor=24
 
-# simulate RUNS OPTION...
+# simulate RUNS OPTION...: adds a simulation to the batch that runs below.
 simulate() { runs+=("--runs $(($1 * factor)) ${*:2}"); }
 
-# require AMOUNT PATTERN NAME: adds the first numbers of the lines that match the pattern.
+# require AMOUNT PATTERN NAME: sums the first numbers of the log lines that match the pattern, and fails if the sum is
+# below AMOUNT times the size factor.
 require() {
   awk -v amount="$1" -v factor=$factor -v pattern="$2" -v name="$3" \
     '$0 ~ pattern { sum += $1 } END { least = amount * factor; print "= " sum + 0 " " name "; at least " least " are required"; exit sum < least }' "$log" || failed=1
@@ -54,7 +55,7 @@ simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
 simulate 1 --seconds 15 --workload indexes
 simulate 1 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
 printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
-# KvStore.Simulation.Tests runs the first seeds of the metamorphic test.
+# Only the long form runs the plain metamorphic test, because KvStore.Simulation.Tests covers its first seeds.
 [ "${1:-}" != long ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
 tools/simulate metamorphic --updates --runs $((factor == 1 ? 1 : 8 * factor)) >>"$log" 2>&1 || failed=1
 cat "$log"

@@ -55,7 +55,7 @@ run get a
 mount -o remount,size=2g $third
 await "writes go on" "$kvctl" put full 1
 
-# Truncating the log files makes the records unreadable that are no longer in memory.
+# Truncating the log files makes all records unreadable, except those that are still in memory.
 truncate -s 0 $third/groups/[1-4]/store-*/hlog.log.*
 keys() { "$kvctl" scan bench "$@" | wc -l; }
 group=$("$kvctl" cluster map | awk '$1 == "default" { print $(NF - 1); exit }')

@@ -20,7 +20,7 @@ internal static class PeerCluster
         var configuration = new RaftCluster.TcpConfiguration(Address(options.BasePort, options.Node))
         {
             ColdStart = false,
-            ConfigurationStorage = null, // in memory
+            ConfigurationStorage = null, // The configuration is kept in memory.
             LowerElectionTimeout = ElectionTimeoutMinMilliseconds,
             UpperElectionTimeout = ElectionTimeoutMaxMilliseconds,
             HeartbeatThreshold = 0.2,

@@ -54,7 +54,10 @@ internal sealed class BenchTable
     public double? LatencyRatio(string target, string op, int callers) =>
         MedianRatio(Of(target, op, callers, ""), EtcdUnary(op, callers), r => r.P50);
 
-    /// <summary>The median ratio to etcd's transactions with equally many puts in flight, or null.</summary>
+    /// <summary>
+    /// The median ratio of put throughput to that of etcd's 64-put transactions with equally many puts in flight, or
+    /// null if either side was not measured.
+    /// </summary>
     public double? Txn64Ratio(string target, int callers) =>
         MedianRatio(Of(target, "put", callers, ""), EtcdTxn64(callers), r => r.OpsPerSecond);
 

@@ -4,7 +4,7 @@ using KvStore.Bench.Suite;
 
 namespace KvStore.Bench;
 
-/// <summary>Keeps a number of callers busy and counts what they get done after the warm-up.</summary>
+/// <summary>Runs a load from concurrent callers, and counts the operations that complete after the warm-up.</summary>
 /// <param name="write">One call of a load that writes, given the numbers of the caller and of a key. For a load of
 /// gets, it writes the key before the measurement.</param>
 internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys, Func<int, int, ValueTask> write)

@@ -25,7 +25,7 @@ internal static class Loads
         return await MeasureAsync(new SdkStore(client), transactions.CommitAsync, (_, _) => new ValueTask(
             options.Load == LoadKind.HotPair ? transactions.TransferHotPairAsync() : transactions.AddToHotPairAsync()));
 
-        // The last argument performs one operation of the loads that only this store supports.
+        // The parameter "specific" performs one operation of any load other than gets, puts and transfers.
         Task<BenchReport> MeasureAsync(IStore store, Func<BalanceChange[], ValueTask<bool>> commit,
             Func<int, int, ValueTask> specific)
         {

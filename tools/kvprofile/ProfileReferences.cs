@@ -137,7 +137,7 @@ internal sealed class ProfileReferences
             if (!Encode(name with { Suffix = name.Suffix[..open] }, signature)) return false;
             if (rank == 1) return true;
             signature.WriteCompressedInteger(rank);
-            signature.WriteBytes(0, 2); // neither sizes nor lower bounds
+            signature.WriteBytes(0, 2); // The array shape has neither sizes nor lower bounds.
             return true;
         }
 

@@ -18,7 +18,8 @@ public sealed class EventsCommandTests
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await client.Cluster.SplitRangeAsync("m/");
         var rebuilt = await client.Cluster.ReseedReplicaAsync(node: 3, group: 1);
-        // Followers learn of a commit after the leader. If it stopped before that, they would report the change late.
+        // Followers learn of a commit later than the leader. Wait for all nodes, because they would report the rebuilt
+        // replica late if the leader stopped first.
         foreach (var server in nodes.Servers)
             await Patiently.UntilAsync(() => server.Node!.Map!.Find(new GroupId(1)) is { Wanted.Count: 0 } group
                 && group.Replicas.Any(replica => replica.Id.Value == rebuilt), "the node knows the rebuilt replica");

@@ -62,7 +62,7 @@ public sealed class LargeRecordTests : IDisposable
         Assert.True(Value == events[0].PrevKv.Value);
 
         await etcd.CompactAsync(new() { Revision = last });
-        // This write causes a checkpoint, which a reclaim step follows.
+        // This write causes a checkpoint, after which the replica reclaims space in its log.
         await etcd.PutAsync(new() { Key = LongKey, IgnoreValue = true, IgnoreLease = true });
         await reclaims.Freed.WaitAsync(Patiently.Limit);
         await RunAsync(cluster, "node", "drain", $"{group.Replicas[0].Node}");

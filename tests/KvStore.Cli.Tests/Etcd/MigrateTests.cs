@@ -247,7 +247,10 @@ public sealed class MigrateTests : IDisposable
     public async Task Wrong_options_are_refused_before_any_connection(string message, params string[] options) =>
         AssertFailed(2, message, await CliRun.OfAsync(["etcd", "migrate", .. options], "127.0.0.1:1"));
 
-    /// <summary>The raw calls do not retry, so the refusals do not depend on a timeout.</summary>
+    /// <summary>
+    /// Asserts that the keyspace refuses etcd calls. The test uses plain gRPC calls, which do not retry, so it does not
+    /// have to wait for a timeout.
+    /// </summary>
     private static async Task AssertClosedAsync(KvTestCluster cluster)
     {
         using var channel = EtcdProcess.Connect(cluster.Endpoints[0]);

@@ -83,7 +83,10 @@ public sealed class SnapshotFileTests
         Assert.Equal(9, new SnapshotFile(new MemoryStream(bytes)).Content.Revision);
     }
 
-    /// <summary>The checksum is cut off, because it would refuse every change before the pages are read.</summary>
+    /// <summary>
+    /// The test removes the file's checksum, because a checksum mismatch would reject every corruption before the pages
+    /// are parsed.
+    /// </summary>
     [Fact]
     public async Task Random_corruption_is_refused_or_leaves_a_well_formed_file()
     {

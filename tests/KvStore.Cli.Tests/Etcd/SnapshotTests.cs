@@ -132,7 +132,7 @@ public sealed class SnapshotTests : IDisposable
             Assert.True(await migrations.DescribeAsync("etcd") is { Id: 0, Keys: 0 });
         }
 
-        // The first batch ends within a revision.
+        // Simulate a restore that was killed after its first batch, which ends in the middle of a revision.
         var source = SnapshotRestore.SourceOf(new SnapshotFile(new MemoryStream(good)));
         var killed = new RecordLoader(migrations, await migrations.BeginAsync("etcd", source, 1));
         foreach (var record in content.Records.Take(2_100)) await killed.AddAsync(record, default);
@@ -278,7 +278,9 @@ public sealed class SnapshotTests : IDisposable
         return new Metadata { { "token", signedIn.Token } };
     }
 
-    /// <param name="peer">A URL of this test for the only member, which never contacts itself.</param>
+    /// <summary>Restores a snapshot file into a single-member etcd, and starts it.</summary>
+    /// <param name="snapshot">The path of the snapshot file.</param>
+    /// <param name="peer">The member's peer URL. It belongs to this test, and the member never contacts it.</param>
     private async Task<EtcdProcess> StartEtcdAsync(string snapshot, string peer)
     {
         await EtcdctlAsync("snapshot", "status", snapshot);

@@ -12,7 +12,9 @@ public sealed class AuthorityRotationTests : IDisposable
     private readonly FakeKubernetes _kubernetes = new();
     private readonly ScratchDirectory _authorities = new();
 
-    /// <summary>All contents that pods may still have loaded, which are those since the last pause.</summary>
+    /// <summary>
+    /// The versions of the secrets that pods may still be using: all that have existed since the rotation last paused.
+    /// </summary>
     private readonly HashSet<IssuedCertificate> _loaded = [];
 
     private string _authority = "";
@@ -80,7 +82,10 @@ public sealed class AuthorityRotationTests : IDisposable
         _kubernetes.Objects[$"{Release.Secrets}/{name}"] = secret;
     }
 
-    /// <summary>Lets the pods load their secrets at any time, and simulates cert-manager.</summary>
+    /// <summary>
+    /// Runs before each request to the API server. It records the current secrets as loaded, because pods can load them
+    /// at any time, and issues missing certificates as cert-manager would.
+    /// </summary>
     private async Task ObserveAsync(string request)
     {
         if (_loaded.Count > 0) Load();

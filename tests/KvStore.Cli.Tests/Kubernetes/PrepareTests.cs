@@ -5,7 +5,9 @@ using KvStore.Cli.Kubernetes;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
-/// <summary>The secrets that the pods of the chart start with. No node runs.</summary>
+/// <summary>
+/// Tests the secrets that are prepared for the chart's pods before they start. These tests run no node.
+/// </summary>
 public sealed class PrepareTests : IDisposable
 {
     private readonly FakeKubernetes _kubernetes = new();

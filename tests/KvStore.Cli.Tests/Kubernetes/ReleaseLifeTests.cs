@@ -100,7 +100,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         await _kubernetes.PrepareAsync(3);
         await UntilNodesAsync("1 Active, 2 Active, 3 Active");
         Assert.DoesNotContain("NODE_ID_4", _kubernetes.Secret("kv-cluster").Keys);
-        // The job does these steps itself, so it must not tell the operator to do them.
+        // The job removes the node and its data itself, so its log must not tell the operator to do so.
         Assert.DoesNotMatch("kvctl node remove|delete its data", _kubernetes.Log.ToString());
     }
 

@@ -34,7 +34,8 @@ public sealed class BackupFaultTests
         var at = scene.Covered.Single().Until;
         var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
-        // The steps raise the counters, write the marker and load the keys. The last step completes the restore.
+        // The steps of a restore raise the counters, write the marker and load the keys. The last step completes the
+        // restore, so the loop kills kvctl only after the earlier ones.
         var last = scene.Life.Steps - before;
         Assert.InRange(last, 5, whole.Count + 3);
         for (var step = 1; step < last; step++)
@@ -85,7 +86,8 @@ public sealed class BackupFaultTests
     }
 
     /// <summary>
-    /// The steps cover the start of a log, its segments, three full backups, and the pruning of the first backup.
+    /// Makes a continuous backup fail after each of its steps in turn. The steps cover the start of a log, its
+    /// segments, three full backups, and the pruning of the first backup.
     /// </summary>
     private static void FailAtEachStep(Exception failure, BackupBug bug, int stride)
     {

@@ -3,7 +3,10 @@ using KvStore.Backup.Restores;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>A restore writes over a link that exists only in virtual time, which this class provides.</summary>
+/// <summary>
+/// Tests how many bytes a restore keeps in flight on a simulated network link. This class also provides the link's
+/// virtual clock.
+/// </summary>
 public sealed class RestoreWindowTests : TimeProvider
 {
     private const int Entries = 2000, ValueBytes = 64 << 10;

@@ -9,7 +9,10 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Each transaction writes one number to keys of two ranges, so a restore must find them equal.</summary>
+/// <summary>
+/// Tests that a restore never contains half a transaction. Each transaction writes the same number to keys in two
+/// ranges, so the two restored keys must be equal.
+/// </summary>
 public sealed class RestoredTransactionTests
 {
     private static readonly string[] Pairs = ["ah", "ou", "ua"];
@@ -89,7 +92,8 @@ public sealed class RestoredTransactionTests
             mark);
     }
 
-    /// <returns>The sum of the numbers.</returns>
+    /// <summary>Restores a backup, and asserts that both keys of each pair hold the same number.</summary>
+    /// <returns>The sum of the pairs' numbers.</returns>
     private static int Restore(BackupScene scene, long? at)
     {
         using var world = scene.NewCluster();

@@ -39,7 +39,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>The cluster version that is reported to kvctl.</summary>
     public int ClusterVersion { get; set; } = (int)world.Map.ClusterVersion;
 
-    /// <summary>The version that other nodes report, if they are ahead.</summary>
+    /// <summary>
+    /// The cluster version that other nodes report, if it is higher than <see cref="ClusterVersion"/>.
+    /// </summary>
     public int NewerClusterVersion { get; set; }
 
     /// <summary>A keyspace that is missing from the map that kvctl receives, but that other nodes report.</summary>
@@ -48,7 +50,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>A range whose retention hold requests get no response.</summary>
     public ulong Unreachable { get; set; }
 
-    /// <summary>The keyspaces of the map. By default it lists none, like that of release 0.2.</summary>
+    /// <summary>
+    /// The keyspaces that the cluster map lists. By default there are none, as in a map of release 0.2.
+    /// </summary>
     public List<KvKeyspaceInfo> Keyspaces { get; } = [];
 
     /// <summary>The role that the map reports.</summary>

@@ -10,7 +10,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// <summary>The standby calls on a virtual cluster that has only the built-in keyspaces.</summary>
 internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IFencedChanges
 {
-    /// <summary>Makes a promotion fail when it can no longer be aborted.</summary>
+    /// <summary>Whether a promotion fails at its restore step, when it can no longer be aborted.</summary>
     public bool RefusesRestore { get; set; }
 
     public static Site Of(SimulatedCluster cluster)

@@ -8,7 +8,10 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>A full backup reads one snapshot, on a cluster that keeps two revisions unless more are held.</summary>
+/// <summary>
+/// Tests that a full backup reads one consistent snapshot. The cluster keeps only two revisions of history unless a
+/// retention hold protects more.
+/// </summary>
 public sealed class SnapshotBackupTests
 {
     [Fact]

@@ -9,7 +9,9 @@ using static KvStore.Cli.Tests.SimulatedBackups.StandbyScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>What the groups of a standby enforce, whatever a client or a follower sends.</summary>
+/// <summary>
+/// Tests the rules that a standby's groups enforce themselves, whatever a client or a follower sends.
+/// </summary>
 public sealed class StandbyRoleTests
 {
     [Fact]

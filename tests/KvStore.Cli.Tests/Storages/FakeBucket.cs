@@ -33,7 +33,9 @@ internal sealed class FakeBucket : IAsyncDisposable
 
     public bool LacksConditions { get; set; }
 
-    /// <summary>The store then answers 200 to a write whose condition does not hold.</summary>
+    /// <summary>
+    /// Whether the store ignores If-Match and If-None-Match, and so accepts a write whose condition does not hold.
+    /// </summary>
     public bool IgnoresConditions { get; set; }
 
     /// <summary>The number of following writes that are answered with 409 ConditionalRequestConflict.</summary>
@@ -42,18 +44,18 @@ internal sealed class FakeBucket : IAsyncDisposable
     /// <summary>Turns versioning on. Like MinIO, the store refuses a write beyond this many versions.</summary>
     public int? VersionsMax { get; set; }
 
-    /// <summary>The store then denies the deletion of versions.</summary>
+    /// <summary>Whether the store refuses to delete object versions, with 403 AccessDenied.</summary>
     public bool ProtectsVersions { get; set; }
 
     /// <summary>The warnings of the storages that <see cref="Open"/> has returned.</summary>
     public ConcurrentQueue<string> Warnings { get; } = new();
 
-    /// <summary>The next write takes effect and is answered with an error.</summary>
+    /// <summary>Whether the next write takes effect but is answered with an error.</summary>
     public bool FailsAfterWrite { get; set; }
 
     public bool CutsAnswers { get; set; }
 
-    /// <summary>Like Ceph RGW, the store then answers 412 to a quoted ETag in If-Match.</summary>
+    /// <summary>Whether the store answers 412 to a quoted ETag in If-Match, as Ceph RGW does.</summary>
     public bool ExpectsUnquotedTags { get; set; }
 
     /// <summary>The number of following overwrites that are answered with 429.</summary>
@@ -65,7 +67,10 @@ internal sealed class FakeBucket : IAsyncDisposable
     /// </summary>
     public string? ValidToken { get; set; }
 
-    /// <summary>The error with which the store, whose region is eu-west-1, answers every request.</summary>
+    /// <summary>
+    /// If set, the store answers every request with this HTTP status and S3 error code. It reports its region as
+    /// eu-west-1.
+    /// </summary>
     public (int Status, string Code)? Refusal { get; set; }
 
     /// <summary>Selects the keys that cannot be written.</summary>

@@ -5,7 +5,10 @@ using KvStore.Jepsen.Apis.Bodies;
 
 namespace KvStore.Jepsen.Tests.Apis;
 
-/// <summary>A malformed body would be refused at its first bytes, and would test nothing.</summary>
+/// <summary>
+/// Checks that the generated request bodies are well formed. A node would refuse a malformed body at its first bytes,
+/// so sending one would test nothing.
+/// </summary>
 public sealed class BodiesTests
 {
     private const int Size = 4096;

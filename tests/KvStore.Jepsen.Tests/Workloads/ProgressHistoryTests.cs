@@ -43,11 +43,11 @@ public sealed class ProgressHistoryTests
 
     [Theory]
     [InlineData("stall", 30, 5, 18, null)] // The watch advances.
-    [InlineData("stall", 30, 6, 18, null)] // It delivers a later put.
-    [InlineData("stall", 21, 4, 18, null)] // It is closed in time.
-    [InlineData("stall", 30, 4, 18, Withheld)] // It delivers only an earlier put.
-    [InlineData("stall", 30, 5, 22, Withheld)] // It advances too late.
-    [InlineData("freeze", 30, 5, 22, null)] // Its client has to detect a silent node.
+    [InlineData("stall", 30, 6, 18, null)] // The watch delivers a later put.
+    [InlineData("stall", 21, 4, 18, null)] // The watch is closed in time.
+    [InlineData("stall", 30, 4, 18, Withheld)] // The watch delivers only an earlier put.
+    [InlineData("stall", 30, 5, 22, Withheld)] // The watch advances too late.
+    [InlineData("freeze", 30, 5, 22, null)] // The client needs extra time to detect an unresponsive node.
     public void A_watch_advances_or_is_closed(string nemesis, int closedAt, int value, int arrival, string? expected) =>
         Check(expected, Fault(nemesis, 1, 2, 22), Put(2, 5, 6), Watch(1, closedAt, (arrival, value)));
 

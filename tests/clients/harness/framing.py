@@ -13,7 +13,10 @@ _DATA, _HEADERS = 0, 1
 class Piece:
     data: bytes
     message: bytes | None = None
-    """For HTTP/1.1 the data, and for gRPC the method and the payload. None for the control frames of HTTP/2."""
+    """The content that patterns match: the data for HTTP/1.1, or the method and payload for gRPC.
+
+    It is None for HTTP/2 frames that carry no data.
+    """
     stream: int = 0
 
 
@@ -26,7 +29,7 @@ def http2_pieces(source: BufferedReader) -> Iterator[Piece]:
     methods: dict[int, bytes] = {}
     while len(header := source.read(9)) == 9:
         payload, kind, stream = source.read(int.from_bytes(header[:3])), header[3], int.from_bytes(header[5:])
-        # .NET does not compress the headers of a request.
+        # The method name can be found as plain text, because .NET does not compress the headers of a request.
         if kind == _HEADERS and (method := re.search(rb"/kvstore\.[\w.]+/[A-Za-z]+", payload)):
             methods[stream] = method[0]
         yield Piece(header + payload, methods.get(stream, b"") + b" " + payload if kind == _DATA else None, stream)

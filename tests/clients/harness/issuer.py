@@ -6,7 +6,7 @@ from pathlib import Path
 from .cluster import SECURE, Cluster
 from .waiting import wait_until
 
-# Python's standard library cannot sign.
+# This Node.js script signs the tokens, because Python's standard library has no public-key signatures.
 _SIGN = """
 const { generateKeyPairSync, sign } = require("node:crypto");
 const { publicKey, privateKey: key } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -28,7 +28,7 @@ class Issuer:
         self._signer = subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True, bufsize=1)
 
     def register(self, expires_at: float) -> None:
-        """Returns when all nodes accept its tokens."""
+        """Registers the issuer with the secure cluster, and waits until all nodes accept its tokens."""
         assert self._signer.stdout
         keys = Path(f"{self._name}.jwks").absolute()
         keys.write_text(self._signer.stdout.readline())

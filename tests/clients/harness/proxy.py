@@ -35,7 +35,7 @@ class _Connection:
     client: socket.socket
     server: socket.socket
     interceptions: dict[int, Interception] = field(default_factory=dict)
-    """By HTTP/2 stream."""
+    """The interceptions that wait for a response on this connection, keyed by HTTP/2 stream id."""
 
     def cut(self) -> None:
         for end in (self.client, self.server):
@@ -100,7 +100,7 @@ class Proxy:
             _spawn(self._accept, node, self._listeners[node])
 
     def lead_to(self, ports: list[int]) -> None:
-        """Cuts all connections, and leads new ones to the nodes of another cluster."""
+        """Cuts all connections, and forwards new ones to the nodes of another cluster."""
         self.take_down()
         self._ports = ports
         self.restore()
@@ -147,7 +147,10 @@ class Proxy:
                 connection.interceptions[piece.stream] = interception
 
     def _take_interception(self, connection: _Connection, stream: int) -> Interception | None:
-        """An interception stays armed until now, because a gRPC call that fails has no response to hold."""
+        """Disarms and returns the interception that waits for this stream's response, if there is one.
+
+        An interception stays armed until a response arrives, because a failed gRPC call has no response to hold.
+        """
         with self._mutex:
             if (interception := connection.interceptions.pop(stream, None)) and interception in self._armed:
                 self._armed.remove(interception)

@@ -18,7 +18,7 @@ def read_of(key: str) -> str:
 
 
 def direct_read_of(key: str) -> str:
-    """Unlike `read_of`, it does not match a unary call, which the .NET SDK makes only through another node."""
+    """Like `read_of`, but excludes unary gRPC calls, which the .NET SDK uses only to read through another node."""
     return rf"^GET \S+/keys/|^\S+Kv/Session .*{key}"
 
 

@@ -18,7 +18,8 @@ class Sites:
         for port in (PRIMARY_PORT, STANDBY_PORT):
             cleanup.callback(self._run, "local", "down", "--wipe", "--directory", port)
             up = ["local", "up", "--nodes", 1, "--base-port", port, "--directory", port]
-            # On a busy machine, a node can need longer than the command waits. Repeating it continues the wait.
+            # On a busy machine, a node can take longer to start than `local up` waits. Running the command again
+            # continues to wait for the same node.
             if self._start(*up).wait():
                 self._run(*up)
         self._start("backup", "run", "backup", "--every", "200ms", "--endpoints", f"127.0.0.1:{PRIMARY_PORT}")

@@ -17,6 +17,9 @@ def wait_until(condition: Callable[[], Any]) -> Any:
 
 
 def growing(seconds: float) -> Iterator[float]:
-    """Yields ever longer TTLs or timeouts, because a busy machine can use up a short one. The loop must return."""
+    """Yields ever longer TTLs or timeouts, so that a scenario can retry when a busy machine outlasts a short one.
+
+    The caller must leave its loop on success, because the scenario fails after the last value.
+    """
     yield from (seconds, 3 * seconds, 9 * seconds)
     raise AssertionError(f"The client failed even with {9 * seconds} s.")

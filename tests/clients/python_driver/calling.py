@@ -1,4 +1,4 @@
-"""Lets one coroutine use either client."""
+"""Adapters that let the same coroutine call either the blocking client or the asyncio client."""
 
 import inspect
 from collections.abc import Coroutine

@@ -1,4 +1,4 @@
-"""The promises about leases, which also hold for the locks, leaderships and jobs that are kept with one."""
+"""Scenarios for the guarantees of leases, which also apply to the locks, leaderships and jobs that use a lease."""
 
 import signal
 import time
@@ -90,7 +90,10 @@ def a_revoked_lease_is_lost_before_its_ttl_has_passed(stage: Stage) -> None:
 
 
 def check_that_the_holder_learns_first(stage: Stage, command: str) -> None:
-    """The response that starts the TTL is late, and the holder is cut off as soon as it has the lock."""
+    """Checks that a holder notices the loss of its lock before the cluster frees the lock.
+
+    The proxy delays the response that starts the TTL, and cuts the holder off as soon as it has the lock.
+    """
     for ttl in growing(6):
         kv, name = stage.connect_through_proxy(), f"{stage.name}-{ttl}"
         stage.rival.enqueue(name, "job")

@@ -6,7 +6,7 @@ from harness.waiting import wait_until
 
 ACQUIRE = r"^POST \S+/acquire|^\S+Lock/Acquire"
 TIMEOUTS = ("LOCK_TIMEOUT", "DEADLINE_EXCEEDED")
-""".NET reports a wait that has timed out like any other timeout."""
+"""The error codes of a lock wait that times out. The .NET SDK reports it like any other timeout."""
 
 
 def wait_for_waiters(lock: str, count: int) -> None:
@@ -87,7 +87,7 @@ def an_observer_follows_the_leader_across_a_cut_connection(stage: Stage) -> None
     assert observer.next_leader(name) == "first"
     stage.proxy.restore()
     waiting = observer.start("next_leader", name)
-    # The observer reconnects while the leader is still the one that it has reported.
+    # Give the observer time to reconnect while the leader is unchanged. It must not report that leader again.
     waiting.finishes_within(1)
     leader.proclaim(name, "second")
     assert waiting.result() == "second"

@@ -32,7 +32,7 @@ def move_range(start: str) -> None:
 
 @scenario(Lane.SECURE, together=True)
 def nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move(stage: Stage) -> None:
-    """The clients of the HTTP API start on the node that is killed."""
+    """The test kills the node that the clients of the HTTP API connect to first."""
     SECURE.kvctl("cluster", "balance", "--pause")
     prefix, clients = f"x{stage.name}", [stage.sign_in(driver) for driver in stage.drivers]
     parts = [f"{prefix}{letter}/" for letter in "amz"]

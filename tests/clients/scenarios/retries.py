@@ -11,7 +11,7 @@ from harness.waiting import growing, wait_until
 
 
 def lose_first_response(stage: Stage, kv: Client, key: str, command: str, *args: object, **options: object) -> Any:
-    """Runs a command whose write mentions the key."""
+    """Runs a command, drops the response to its first write of the key, and returns the command's result."""
     write = stage.proxy.intercept(write_of(key))
     call = kv.start(command, *args, **options)
     write.wait()
@@ -20,13 +20,13 @@ def lose_first_response(stage: Stage, kv: Client, key: str, command: str, *args:
 
 
 def holds_response(write: Interception, call: Call) -> bool:
-    """Waits for the response. Returns False if the call has used up its short timeout before."""
+    """Waits until the proxy holds the write's response. Returns False if the call times out first."""
     wait_until(lambda: call.is_done or write.answered.done())
     return write.answered.done()
 
 
 def connect_impatiently(stage: Stage, timeout: float, driver: Driver | None = None) -> Client:
-    """Returns a client whose next write is sent at once, because it has written before."""
+    """Returns a client with a short timeout. It has already written once, so its next write is sent at once."""
     kv = stage.connect_through_proxy(driver, timeout=timeout)
 
     def has_written() -> bool:
@@ -88,7 +88,8 @@ def a_call_fails_over_from_a_node_that_has_gone(stage: Stage) -> None:
         kv.get(stage.name)
         return stage.proxy.nodes_of(direct_read_of(stage.name))
 
-    # The .NET SDK logs the loss of a stream, and opens none to a node that has been slow to answer its probe.
+    # Take down a node that has served a direct read. The .NET SDK logs a node's loss only if it had a stream to that
+    # node, and it opens no stream to a node that was slow to answer its probe.
     gone = wait_until(read)[-1]
     stage.proxy.take_down(gone)
     assert kv.increment(stage.name) == 1
@@ -97,7 +98,10 @@ def a_call_fails_over_from_a_node_that_has_gone(stage: Stage) -> None:
 
 @scenario(Lane.WAITING, lacking="dotnet")
 def a_call_fails_over_from_a_frozen_node(stage: Stage) -> None:
-    """.NET follows the leader instead, and the proxy cannot freeze a node for its peers."""
+    """This scenario skips the .NET SDK, which sends its calls to the leader.
+
+    The proxy freezes a node only for clients and not for its peers, so the leader would not change.
+    """
     kv = stage.connect_through_proxy(timeout=60, attempt_timeout=1)
     kv.get(stage.name)
     stage.proxy.freeze(stage.proxy.nodes_of(read_of(stage.name))[-1])

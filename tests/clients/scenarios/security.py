@@ -42,7 +42,8 @@ def calls_and_watches_survive_a_rotated_password(stage: Stage) -> None:
     for kv in clients:
         kv.watch(key)
     token = SECURE.send("POST", "tokens", {"name": user, "password": file.read_text().strip()})["token"]
-    # The node closes all watches of the user together, so this one shows when that has happened.
+    # The node closes all of a user's watches together, so this extra watch shows when the clients' watches have been
+    # closed.
     with SECURE.open("GET", f"keyspaces/default/watch?key={key}", token=token) as watch:
         file.write_text("the second password\n")
         SECURE.kvctl("user", "password", user, stdin=file.read_text())

@@ -40,7 +40,8 @@ def a_write_is_not_repeated(stage: Stage, driver: Driver, proxy: Proxy, key: str
     yield
     write.lose()
     try:
-        # If the client has given up the connection early, the primary has answered its retry.
+        # The increment succeeds only if the client gave up the connection early, and the primary answered its retry
+        # before the promotion.
         assert running.result() == 1
     except ClientError as error:
         if not error.outcome_unknown:
@@ -49,7 +50,10 @@ def a_write_is_not_repeated(stage: Stage, driver: Driver, proxy: Proxy, key: str
 
 
 def a_transaction_runs_again(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:
-    """Both keys are missing in both clusters, so the successor would accept the revisions that were read."""
+    """Checks that a transaction restarts when the standby is promoted between its reads.
+
+    Neither cluster has the two keys, so the standby would accept the revisions that were read from the primary.
+    """
     kv, keys = stage.connect(proxy.endpoints, driver), [key, f"{key}/second"]
     kv.get(key)
     first = proxy.intercept(read_of(key))

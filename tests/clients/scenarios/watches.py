@@ -27,7 +27,7 @@ def a_watch_has_no_gap_and_no_duplicate_when_its_connection_is_cut(stage: Stage)
         missed = stage.rival.increment(key)
         stage.proxy.restore()
         change = kv.start("next_change", key)
-        # A watch with a gap would otherwise wait forever.
+        # Keep writing, so that a watch that has skipped the missed event fails the assertion instead of hanging.
         while not change.finishes_within(0.2):
             stage.rival.increment(key)
         last = int(stage.rival.get(key))
@@ -44,7 +44,8 @@ def a_watch_leaves_a_frozen_node_for_another(stage: Stage) -> None:
     stage.proxy.freeze(before[-1])
     stage.rival.put(key, "value")
     assert kv.next_change(key)[2] == "value"
-    # No request follows if the freeze has interrupted a move to a nearer node, because the watch then stays.
+    # The next watch request must not go to the frozen node. There may be no such request: if the freeze interrupted a
+    # move to a nearer node, the watch stays on its previous node.
     assert stage.proxy.nodes_of(watch_of(key))[len(before) :][:1] != before[-1:]
 
 

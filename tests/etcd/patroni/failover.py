@@ -122,14 +122,15 @@ def survive_dead_node(node, primary, standby):
     alive = ENDPOINTS[node % 3]
 
     def leadership():
-        # A demotion would restart PostgreSQL.
+        # The start time reveals a demotion, because a demotion restarts PostgreSQL.
         return read_key(alive, 'leader').get('create_revision'), primary.sql('select pg_postmaster_start_time()')
 
     before = until('the leader key is readable', leadership)
     local('kill', node)
     killed = time.monotonic()
     for key in ('leader', f'members/{standby.name}'):
-        # Without a renewal, the remaining time would be below this bound, which allows for rounding.
+        # The lease has been renewed once its remaining time exceeds the TTL minus the time since the kill. The extra
+        # second allows for rounding.
         until(f'the lease of {key} is renewed',
               lambda: TTL + 1 - (time.monotonic() - killed) < int(lease_of(alive, key).get('TTL', 0)))
     primary.configure(killed_node=node)
@@ -141,7 +142,8 @@ def survive_dead_node(node, primary, standby):
 
 
 def fail_over(primary, standby):
-    # A short lease saves waiting. It is made long again at once, so that a busy machine does not unseat the successor.
+    # A short lease makes the failover quick. The TTL is restored right after the crash, so that the new leader does not
+    # lose its lease on a busy machine.
     primary.configure(ttl=5, retry_timeout=2)
     until('the lease is short', lambda: lease_of(ENDPOINTS[0], 'leader').get('grantedTTL') == '5')
     primary.crash()

@@ -13,7 +13,8 @@ k() {
     --token "$token" --cache-dir cache "$@"
 }
 
-# start_api_server ENDPOINTS: secrets have no watch cache, so a client's watch on them is a watch on the store.
+# start_api_server ENDPOINTS: starts an API server on that store. Secrets have no watch cache, so a client's watch on
+# secrets is a watch on the store.
 start_api_server() {
   "$kubernetes/kube-apiserver" --etcd-servers "$1" --bind-address 127.0.0.1 \
     --advertise-address 127.0.0.1 --secure-port $api_port --cert-dir certs --endpoint-reconciler-type none \
@@ -29,7 +30,7 @@ kill_api_server() { { kill -KILL $api_server; wait $api_server; } 2>/dev/null ||
 
 create() { k create configmap "$1" >/dev/null && k create secret generic "$1" >/dev/null; }
 
-# create_event NAME: Kubernetes attaches every event to a lease.
+# create_event NAME: creates a Kubernetes event, which the API server stores with a lease.
 create_event() {
   k create -f - >/dev/null <<END
 {"apiVersion": "v1", "kind": "Event", "metadata": {"name": "$1"}, "involvedObject": {"namespace": "default"}}

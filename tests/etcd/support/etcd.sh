@@ -8,7 +8,7 @@ need_etcd() {
   etcd_version=$(etcd --version | sed -n 's/^etcd Version: //p')
 }
 
-# eventually WHAT COMMAND...
+# eventually WHAT COMMAND...: retries the command until it succeeds, and fails after 90 seconds.
 eventually() {
   local end=$((SECONDS + 90))
   until "${@:2}" >/dev/null 2>&1; do
@@ -17,7 +17,7 @@ eventually() {
   done
 }
 
-# ctl ENDPOINTS ARGUMENT...
+# ctl ENDPOINTS ARGUMENT...: runs etcdctl with timeouts that are long enough for a busy machine.
 ctl() { etcdctl --dial-timeout 60s --command-timeout 60s --endpoints "$@"; }
 
 # start_etcd NAME PORT [SNAPSHOT]: one member on PORT and the port after it. Sets etcd to its process id.
@@ -54,7 +54,7 @@ describe_store() {
   for name in $(ctl "$store" role list | sed /^root$/d); do ctl "$store" role get "$name"; done
 }
 
-# expect_same WHEN ENDPOINTS ENDPOINTS REVISION...
+# expect_same WHEN ENDPOINTS ENDPOINTS REVISION...: fails unless describe_store prints the same for both stores.
 expect_same() {
   describe_store "$2" "${@:4}" >expected.txt
   describe_store "$3" "${@:4}" >actual.txt

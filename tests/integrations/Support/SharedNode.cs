@@ -26,7 +26,7 @@ public sealed class SharedNode : IAsyncLifetime
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
-        // The snippets of the manual name the default port.
+        // The manual's snippets connect to the default port, so their endpoints are replaced with the test node's.
         builder.Services.PostConfigure<KvClientOptions>(options =>
         {
             options.Endpoints.Clear();

@@ -53,7 +53,8 @@ for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
     shown+=$(grep "$directive" <<<"$snippet" || true)$'\n'
     code=$(grep -v "$directive" <<<"$snippet")
     { echo "$shown"
-      # The given builder stands for a project from the worker or web template, which imports these namespaces.
+      # A snippet that uses `builder` without declaring it assumes the worker or web template, which imports these
+      # namespaces.
       [[ $code != *builder.* || $code == *"var builder"* ]] || printf 'using Microsoft.Extensions.%s;\n' Configuration DependencyInjection Hosting Logging
     } | sort -u >"$1/$namespace.$count.cs"
     echo "namespace $namespace;" >>"$1/$namespace.$count.cs"

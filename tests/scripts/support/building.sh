@@ -25,7 +25,8 @@ pack_once() {
 
 installed_packages() { dotnet nuget locals global-packages --list | sed 's/^[^:]*: //'; }
 
-# forget_packages VERSION...: NuGet never installs a version twice, so the packages of an earlier run must go.
+# forget_packages VERSION...: deletes those versions of the KvStore packages from NuGet's cache. NuGet never reinstalls
+# a cached version, so it would use the packages of an earlier run.
 forget_packages() {
   local installed version
   installed=$(installed_packages)

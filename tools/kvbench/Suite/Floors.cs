@@ -81,7 +81,10 @@ internal sealed class Floors
                 + "Repeat the run on a quiet machine to rule out noise.");
     }
 
-    /// <summary>A failed measurement has no ratio. Returns null if the floor does not apply to this etcd.</summary>
+    /// <summary>
+    /// Returns whether a ratio meets its floor, or null if the floor does not apply to this release of etcd. A failed
+    /// measurement has no ratio and counts as a miss.
+    /// </summary>
     private bool? IsKept(Floor floor, double? ratio) => ratio is null ? false : !_isReference ? null
         : floor.Measure == Measure.Latency ? ratio <= floor.Limit : ratio >= floor.Limit;
 }

@@ -37,7 +37,7 @@ internal sealed class LocalCluster : IServers, IDisposable
 
     public string[] Endpoints { get; }
 
-    /// <summary>The files exist only if the cluster is secure.</summary>
+    /// <summary>The cluster's certificate files, which exist only if the cluster is secure.</summary>
     public LocalCertificates Certificates { get; }
 
     /// <summary>The arguments with which <c>kvbench</c> connects.</summary>

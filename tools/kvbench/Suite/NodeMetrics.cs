@@ -7,7 +7,10 @@ internal static class NodeMetrics
 {
     private const int HttpPortOffset = 200;
 
-    /// <summary>Returns each series of a metric on the first nodes, with its labels as they are printed.</summary>
+    /// <summary>
+    /// Returns each series of a metric, with its labels as printed, from as many nodes as requested, starting at node
+    /// 1.
+    /// </summary>
     public static async Task<IEnumerable<(string Labels, double Value)>> ReadAsync(Workspace workspace, int nodes,
         string metric, int? basePort = null)
     {
@@ -23,7 +26,7 @@ internal static class NodeMetrics
             select (line[metric.Length..end], double.Parse(line.AsSpan(end), CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Adds up all series of a metric on the first nodes.</summary>
+    /// <summary>Sums all series of a metric over as many nodes as requested, starting at node 1.</summary>
     /// <exception cref="BenchException">The nodes do not have the metric.</exception>
     public static async Task<double> SumAsync(Workspace workspace, int nodes, string metric) =>
         (await ReadAsync(workspace, nodes, metric)).ToList() is { Count: > 0 } all ? all.Sum(series => series.Value)

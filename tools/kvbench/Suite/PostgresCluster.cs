@@ -19,7 +19,7 @@ internal sealed class PostgresCluster : IServers, IDisposable
     private readonly string _directory;
     private readonly List<string> _running = [];
 
-    /// <summary>Has one connection per caller, and prepares repeated statements.</summary>
+    /// <summary>The connection pool, which has one connection per caller and prepares repeated statements.</summary>
     private readonly NpgsqlDataSource _pool;
 
     private PostgresCluster(Workspace workspace)

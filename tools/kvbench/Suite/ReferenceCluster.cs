@@ -31,7 +31,10 @@ internal sealed class ReferenceCluster : IServers, IDisposable
     /// <inheritdoc cref="PeerProgram.WantedVersion"/>
     public static string? WantedEtcdVersion(SuiteOptions options) => options.Etcd.WantedVersion(options);
 
-    /// <summary>With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/> lacks.</summary>
+    /// <summary>
+    /// Starts three etcd nodes. With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/>
+    /// does not support.
+    /// </summary>
     public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null)
     {
         var (port, scheme) = (workspace.Options.EtcdPort, certificates is null ? "http" : "https");

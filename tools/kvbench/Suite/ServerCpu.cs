@@ -15,7 +15,10 @@ internal static class ServerCpu
     /// </summary>
     private const int FirstTimeField = 11, MillisecondsPerTick = 10;
 
-    /// <summary>Includes the children that have exited, such as those that rewrite Valkey's log.</summary>
+    /// <summary>
+    /// Returns the total CPU time of the processes. It includes their exited child processes, such as those that
+    /// rewrite Valkey's log.
+    /// </summary>
     public static TimeSpan TimeOf(IEnumerable<Process> nodes) => TimeSpan.FromMilliseconds(MillisecondsPerTick * nodes
         .SelectMany(node => File.ReadAllText($"/proc/{node.Id}/stat").Split(") ")[^1].Split(' ')
             .Skip(FirstTimeField).Take(4))

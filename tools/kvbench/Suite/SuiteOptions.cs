@@ -116,7 +116,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public double WarmUpSeconds =>
         Kind is SuiteKind.Etcd or SuiteKind.Scale or SuiteKind.Floors ? Math.Min(3, Seconds) : 1;
 
-    /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
+    /// <summary>
+    /// Returns the options that the default benchmark run uses for the production table and the YCSB workloads.
+    /// </summary>
     public SuiteOptions ForProductionSetup() => this with
     {
         Kind = SuiteKind.Production, Leaders = LeaderPlacement.Spread, Callers = [64],

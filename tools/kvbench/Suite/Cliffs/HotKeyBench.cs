@@ -56,7 +56,7 @@ internal sealed class HotKeyBench(Workspace workspace)
         Variant[] variants = scenario.CanShareCommits
             ? [shared, new("one client with ShareCommit", clients[..1], new() { ShareCommit = true }), separate]
             : [shared, separate];
-        // This opens the connections and sessions of all clients.
+        // An unmeasured warm-up run opens the connections and sessions of all clients.
         await MeasureAsync(servers, scenario, separate, scenario.Callers, WarmUpSeconds);
         List<(Variant Variant, Round Round)> rounds = [];
         for (var round = 0; round < _options.Rounds; round++)

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Cliffs;
 
-/// <summary>The circumstances of one measurement on hot keys.</summary>
+/// <summary>The clients and parameters of one measurement on hot keys.</summary>
 /// <param name="Clients">One client that all callers share, or one client per caller.</param>
 /// <param name="Name">A name that no other measurement has, so that each one starts without history.</param>
 /// <param name="Cancellation">Cancels calls that hang.</param>

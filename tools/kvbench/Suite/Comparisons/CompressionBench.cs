@@ -98,7 +98,7 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
         }
         return target.Of(ourCost / theirCost, ourCost / options.Rounds, theirCost / options.Rounds);
 
-        // Returns microseconds per put.
+        // Runs one round of puts, and returns the nodes' CPU time per put in microseconds.
         async Task<double> PutAsync(LocalCluster cluster)
         {
             await using var client = await cluster.ConnectAsync();

@@ -103,7 +103,7 @@ internal sealed class EtcdApiComparison(Workspace workspace)
         await using var watchers = await ObjectWatchers.StartAsync(objects);
         await MeasureLoadAsync(Load.WatchedUpdate, watchers.UpdateAsync, watchers.AwaitDeliveryAsync);
 
-        // The last argument waits for the work that a measurement has left behind.
+        // The parameter "settle" waits for the background work that a measurement has left behind.
         async Task MeasureLoadAsync(Load load, Func<int, int, Task> operation, Func<Task> settle)
         {
             await RunAsync(_options.Callers.Min(), WarmUp);

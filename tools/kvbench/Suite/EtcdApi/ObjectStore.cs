@@ -19,7 +19,10 @@ internal sealed class ObjectStore : IDisposable
     private const string Root = "/registry/pods";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Generated in advance, and so many that a compressed frame of the log seldom repeats one.</summary>
+    /// <summary>
+    /// The objects' values, generated in advance. There are enough of them that a compressed frame of the log seldom
+    /// contains the same value twice.
+    /// </summary>
     private static readonly ByteString[] Values =
         [.. Enumerable.Range(0, 4096).Select(seed => ByteString.CopyFrom(JsonDocuments.Create(seed, ValueBytes)))];
 

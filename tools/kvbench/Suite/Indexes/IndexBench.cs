@@ -72,7 +72,10 @@ internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
             cluster.Kvctl("index", "create", $"{letter}-users/", "email", "--field", "/email", "--unique").Run();
     }
 
-    /// <summary>Uses one caller, because a log entry would otherwise hold the commands of many.</summary>
+    /// <summary>
+    /// Counts the log entries per indexed insert. It uses one caller, because concurrent callers would share log
+    /// entries.
+    /// </summary>
     private async Task<List<TargetResult>> CountCommandsAsync()
     {
         var cluster = StartCluster();

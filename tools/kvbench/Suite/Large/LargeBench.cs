@@ -45,7 +45,7 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
             $"{loaded:N0} bytes after the load, {restarted:N0} after a restart ({many.Restarted >> 20:N0} MiB in all)",
             null, $"at most {BytesPerKeyMax} bytes", Math.Max(loaded, restarted) <= BytesPerKeyMax);
 
-        // The gets bring the index into memory, in case a start leaves a part of it on the disk.
+        // Gets run before each memory reading to load the whole index, in case a start leaves a part of it on disk.
         async Task<(long Loaded, long Restarted)> MeasureAtAsync(int keys)
         {
             await node.FillAsync(keys);

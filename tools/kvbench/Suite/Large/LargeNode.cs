@@ -33,7 +33,7 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
 
     public long ResidentBytes => cluster.Nodes().Single().WorkingSet64;
 
-    /// <summary>The peak since the node's last start.</summary>
+    /// <summary>The peak resident memory since the node's last start.</summary>
     public long PeakResidentBytes => cluster.Nodes().Single().PeakWorkingSet64;
 
     public static async Task<LargeNode> StartAsync(Workspace workspace, RecordSet records,

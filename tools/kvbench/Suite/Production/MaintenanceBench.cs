@@ -46,7 +46,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         return await measure(bench, await bench.PrepareAsync());
     }
 
-    /// <summary>Writes the bulk data and its backup, and returns the puts without maintenance.</summary>
+    /// <summary>
+    /// Writes the bulk data and its backup, and then measures the baseline: puts while no maintenance runs.
+    /// </summary>
     private async Task<LoadResult> PrepareAsync()
     {
         await LoadBulkAsync();
@@ -156,7 +158,10 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         await client.PutAsync($"{prefixes[number % prefixes.Length]}{number}", _value);
     }
 
-    /// <summary>A delete is one atomic log entry, so the writes of its own group always wait until it ends.</summary>
+    /// <summary>
+    /// Returns the key prefixes that lie outside the bulk data's group. A bulk delete is one atomic log entry, so
+    /// writes to that group always wait until it has finished.
+    /// </summary>
     private async Task<string> PrefixesOfOtherGroupsAsync()
     {
         var (map, (bulk, _)) = (await client.Cluster.MapAsync(_interrupted), await FindBulkAsync());

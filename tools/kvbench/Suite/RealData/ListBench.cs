@@ -2,7 +2,10 @@ using KvStore.Bench.Suite.EtcdApi;
 
 namespace KvStore.Bench.Suite.RealData;
 
-/// <summary>Compares lists of one namespace out of a large etcd keyspace with those of etcd.</summary>
+/// <summary>
+/// Compares the throughput of KvStore and etcd for Kubernetes-style list requests. Each request reads the objects of
+/// one namespace from a much larger keyspace, through the etcd API.
+/// </summary>
 internal sealed class ListBench(Workspace workspace, double gigabytes, int callers)
 {
     private const double RatioMin = 1.5;

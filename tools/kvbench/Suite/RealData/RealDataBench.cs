@@ -109,7 +109,10 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
     /// </summary>
     private int MemoryMebibytes(int full) => Math.Max(MemoryMebibytesMin, (int)(full * options.Fraction));
 
-    /// <summary>Returns the settings of such a node. Balancing is off, because moves would copy the records.</summary>
+    /// <summary>
+    /// Returns a node's settings, with its memory limits scaled to the size of this run. Balancing is off, because
+    /// range moves would copy the records.
+    /// </summary>
     private Dictionary<string, object> Settings(int fullMemoryMebibytes) => new()
     {
         ["MemoryMebibytesMax"] = MemoryMebibytes(fullMemoryMebibytes), ["BalanceNewCluster"] = false,

@@ -69,7 +69,10 @@ internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, 
             throw new BenchException($"A {consistency} get did not find the key {_key}.");
     });
 
-    /// <summary>The writer has no delay to the leader, so its put returns at the time of the commit.</summary>
+    /// <summary>
+    /// Measures the time from a commit until a watch delivers its event. The writer has no simulated delay to the
+    /// leader, so the return of its put marks the time of the commit.
+    /// </summary>
     private async Task<double> WatchAsync(KvClient client)
     {
         using var limit = LimitForOneMedian();

@@ -79,7 +79,10 @@ internal sealed class RegionBench(Workspace workspace, TargetOptions options)
         }
     }
 
-    /// <summary>The groups are idle for the first half of the time, when only heartbeats prevent elections.</summary>
+    /// <summary>
+    /// Counts the elections under network jitter. The groups are idle for the first half of the time, so that only
+    /// heartbeats prevent elections, and under load for the second half.
+    /// </summary>
     private async Task<TargetResult> MeasureJitterAsync()
     {
         await using var cluster =

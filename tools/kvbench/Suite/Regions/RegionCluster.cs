@@ -51,7 +51,10 @@ internal sealed class RegionCluster : IAsyncDisposable
     public static KvRangePlace RangeOf(KvClusterMap map, string key) =>
         map.Ranges.Last(r => r.Keyspace == "default" && string.CompareOrdinal(r.Keys.Start.ToString(), key) <= 0);
 
-    /// <summary>The timeout is long enough to measure an outage instead of failing in it.</summary>
+    /// <summary>
+    /// Connects a client in the given region. Its timeout is long enough that calls outlast an outage, so that the
+    /// outage can be measured.
+    /// </summary>
     public Task<KvClient> ConnectFromAsync(string region) => KvClient.ConnectAsync(Processes.Endpoints,
         new KvClientOptions { SimulatedRegion = region, Timeout = TimeSpan.FromSeconds(30) }, _interrupted);
 

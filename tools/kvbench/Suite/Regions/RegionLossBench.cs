@@ -102,7 +102,7 @@ internal sealed class RegionLossBench(RegionCluster cluster, KvClient client, Ca
             });
     }
 
-    /// <summary>Returns none while the node is still starting.</summary>
+    /// <summary>Returns the status of a node's replicas, or an empty list while the node is still starting.</summary>
     private async Task<IReadOnlyList<KvReplicaStatus>> ReplicasOfAsync(KvNode node)
     {
         try

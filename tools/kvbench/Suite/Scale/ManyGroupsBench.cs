@@ -13,7 +13,10 @@ internal static class ManyGroupsBench
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
     private static readonly NumberedKeys Keys = new("user/", 100_000);
 
-    /// <summary>CPU time and resident memory are those of all nodes together, before the first put.</summary>
+    /// <summary>
+    /// The results for one cluster. The idle CPU and memory figures are totals over all nodes, taken before the first
+    /// put.
+    /// </summary>
     public sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
 
     public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
