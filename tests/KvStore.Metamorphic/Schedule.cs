@@ -8,7 +8,10 @@ internal static class Schedule
 {
     public const int Rounds = 3, StepsPerRound = 70, Steps = Rounds * StepsPerRound;
 
-    /// <summary>Each restart delays expiry by up to 10 s, which the idle time of a round must absorb.</summary>
+    /// <summary>
+    /// The maximum number of restarts. Each restart delays expiry by up to 10 s, and the total delay must fit into the
+    /// idle time of a round.
+    /// </summary>
     public const int RestartsMax = 3;
 
     public static readonly TimeSpan RoundLength = TimeSpan.FromSeconds(170);

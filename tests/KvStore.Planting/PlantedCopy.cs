@@ -3,13 +3,14 @@ using System.Globalization;
 namespace KvStore.Planting;
 
 /// <summary>
-/// A copy of the sources of the simulator, the metamorphic test and the server, with all planted bugs in it. Only files
-/// that differ are written, so that the next build has little to do.
+/// A copy of the sources of the simulator, the metamorphic test and the server, with all planted bugs in it. Only
+/// changed files are written, so that the copy can be built incrementally.
 /// </summary>
 public sealed class PlantedCopy(string root)
 {
-    // The simulator has its own versions of these two files. In the copy, they are part of the product and list the
-    // bugs.
+    // Plants.cs and PlantedBug.cs normally belong to the simulator, and the list of bugs in Plants.cs is empty. Write
+    // moves both files to src/KvStore.Raft in the copy, so that product code can test whether a bug is enabled, and
+    // replaces the empty list (NoBugs) with the bugs of the catalogue.
     private const string Switches = "tests/KvStore.Simulation/Planting/Plants.cs";
     private const string BugRecord = "tests/KvStore.Simulation/Planting/PlantedBug.cs";
     private const string NoBugs = "All { get; } = [];";

@@ -55,7 +55,10 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
         where other != removal && other.End > removal.Start && other.Start < removal.End
         select $"{removal.Owner}: it takes what {other.Owner} changes";
 
-    /// <summary>Edits at the same position are inserted in the order of the catalogue.</summary>
+    /// <summary>
+    /// Returns the text of a source file with the changes applied. Insertions at the same position appear in the order
+    /// of the catalogue.
+    /// </summary>
     private string Apply(string path, List<SourceChange> changes)
     {
         var source = sources[path];

@@ -3,7 +3,7 @@ using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
-/// <summary>etcd's vectors for configuration changes.</summary>
+/// <summary>Runs etcd's test vectors for configuration changes.</summary>
 public sealed class ConfigurationVectorTests
 {
     [ExternalDataTheory(ExternalData.Vectors)]

@@ -4,7 +4,7 @@ using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
-/// <summary>etcd's vectors for quorums.</summary>
+/// <summary>Runs etcd's test vectors for quorum calculations.</summary>
 public sealed class QuorumVectorTests
 {
     [ExternalDataFact(ExternalData.Vectors)]

@@ -19,7 +19,7 @@ public sealed record SimulationOptions
     public int? Clients { get; init; }
 
     /// <summary>
-    /// All nodes have the address of one machine, so that one of them leads all groups at first
+    /// Whether all nodes have the address of the same machine, in which case one node initially leads all groups
     /// (docs/internals/decisions/first-leaders.md).
     /// </summary>
     public bool OnOneMachine { get; init; }
@@ -30,10 +30,16 @@ public sealed record SimulationOptions
     /// <summary>Ranges are split, moved and merged at random, and each client has a map of its own.</summary>
     public bool MovesRanges { get; init; }
 
-    /// <summary>The nodes and clients are spread over three regions, which are also lost and isolated.</summary>
+    /// <summary>
+    /// Whether the nodes and clients are spread over three regions. Faults then also shut down or isolate whole
+    /// regions.
+    /// </summary>
     public bool HasRegions { get; init; }
 
-    /// <summary>Policies change. This requires <see cref="HasRegions"/> and <see cref="MovesRanges"/>.</summary>
+    /// <summary>
+    /// Whether placement policies are changed during the run. This requires <see cref="HasRegions"/> and
+    /// <see cref="MovesRanges"/>.
+    /// </summary>
     public bool ChangesPolicies { get; init; }
 
     /// <summary>The nodes have a tiny index budget, so that they compact early and page nearly all keys.</summary>

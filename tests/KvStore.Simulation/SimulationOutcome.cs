@@ -34,7 +34,7 @@ public sealed record SimulationOutcome
     /// <summary>The workloads' event counts, by name.</summary>
     public required IReadOnlyDictionary<string, long> Counts { get; init; }
 
-    /// <summary>Changes of the members of all groups that were committed.</summary>
+    /// <summary>The total number of committed membership changes in all groups.</summary>
     public required long Changes { get; init; }
 
     /// <summary>Faults that were injected, not counting single lost, repeated or reordered frames.</summary>
@@ -46,7 +46,7 @@ public sealed record SimulationOutcome
     /// </summary>
     public required int FaultsPlanned { get; init; }
 
-    /// <summary>The same for each run of a seed with the same options.</summary>
+    /// <summary>The hash of all events. It is the same for every run of a seed with the same options.</summary>
     public required ulong TraceHash { get; init; }
 
     /// <summary>The hash after each simulated second.</summary>

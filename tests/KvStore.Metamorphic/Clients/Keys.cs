@@ -10,7 +10,10 @@ internal static class Keys
     public static readonly string[] Droppable = [Anywhere, ByPrefix, Never];
     public static readonly string[] Keyspaces = [Default, Etcd, .. Droppable];
 
-    /// <summary>The keyspace "default" starts with two ranges that have two of these units each.</summary>
+    /// <summary>
+    /// The key prefixes of all units. The keyspace "default" starts with two ranges, each of which contains two of
+    /// these units.
+    /// </summary>
     public static readonly string[] Units = ["a/", "d/", "h/", "k/", "p/"];
 
     public static string UnitOf(string key) => key[..(key.IndexOf('/') + 1)];

@@ -1,8 +1,9 @@
 namespace KvStore.Metamorphic.Clients;
 
 /// <summary>
-/// Replaces numbers that differ between the runs, such as revisions and lease ids, with the step that first saw them.
-/// A number that changes or is reused in only one run then gets different labels.
+/// Replaces numbers that differ between the two runs, such as revisions and lease ids, with labels that name the step
+/// in which each number first appeared. If a number changes or is reused in only one run, the labels differ and the
+/// comparison fails.
 /// </summary>
 internal sealed class Labels
 {

@@ -7,8 +7,8 @@ using KvStore.Metamorphic.Stack;
 namespace KvStore.Metamorphic.Clients;
 
 /// <summary>
-/// The application: its connections, and what it remembers from earlier steps. Steps choose from the lists, so these
-/// must grow and shrink identically in both runs.
+/// The application under test, with its connections and the objects that earlier steps have created. Steps pick items
+/// from this class's lists by index, so the lists must grow and shrink identically in both runs.
 /// </summary>
 internal sealed class TestClient(TestCluster cluster) : IDisposable
 {
@@ -39,7 +39,10 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
     /// </summary>
     public bool HasChangedOver { get; private set; }
 
-    /// <summary>Records that the marks before a step may be unreadable for the units of an interval.</summary>
+    /// <summary>
+    /// Records that a step has dropped the history of the units in a key interval, so that reads of those units at
+    /// earlier marks may fail.
+    /// </summary>
     public void DropHistory(string keyspace, KvRange keys, int step)
     {
         foreach (var unit in Keys.Units)

@@ -38,7 +38,7 @@ internal static class EtcdCommands
         return $"{response.Deleted} {step.Seen.Past(Keys.Etcd, EntriesOf(response.PrevKvs))}";
     }
 
-    /// <summary>The guarded update that Kubernetes makes.</summary>
+    /// <summary>Runs the compare-and-swap transaction with which Kubernetes updates a key.</summary>
     public static async Task<string> EtcdTxnAsync(Step step)
     {
         var put = PutOf(step);

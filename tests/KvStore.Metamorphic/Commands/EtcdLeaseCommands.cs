@@ -38,7 +38,10 @@ internal static class EtcdLeaseCommands
             + $" {lease.GrantedTTL} s {expiry} {Observations.List(keys)}";
     }
 
-    /// <summary>The lock's key contains its lease id, so the step chooses the id.</summary>
+    /// <summary>
+    /// Releases the lock if it is held, and otherwise acquires it. The step chooses the lease id itself, because the
+    /// lock's key contains that id and must be equal in both runs.
+    /// </summary>
     public static async Task<string> EtcdLockOrUnlockAsync(Step step)
     {
         var locks = new Lock.LockClient(step.Client.Etcd);

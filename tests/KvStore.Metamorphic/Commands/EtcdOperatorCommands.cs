@@ -5,14 +5,18 @@ using AlarmAction = KvStore.Etcd.V3.AlarmRequest.Types.AlarmAction;
 namespace KvStore.Metamorphic.Commands;
 
 /// <summary>
-/// The Auth and alarm calls of the etcd API. Auth stays disabled, because it would close the keyspace to the SDK.
+/// The Auth and alarm calls of the etcd API. Authentication stays disabled, because enabling it would deny the SDK
+/// access to the keyspace.
 /// </summary>
 internal static class EtcdOperatorCommands
 {
-    /// <summary>No node has this id, so its alarm is never confused with that of a quota.</summary>
+    /// <summary>
+    /// The member id of the test's alarms. No node has this id, so these alarms cannot be confused with an alarm that
+    /// an exceeded quota raises.
+    /// </summary>
     private const ulong Member = 77;
 
-    /// <summary>Adds a user or a role that is missing, and otherwise changes it.</summary>
+    /// <summary>Adds a randomly chosen user or role if it does not exist yet, and otherwise changes it.</summary>
     public static async Task<string> EtcdChangeUsersAsync(Step step)
     {
         var auth = new Auth.AuthClient(step.Client.Etcd);

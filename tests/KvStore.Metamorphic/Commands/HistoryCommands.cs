@@ -53,7 +53,10 @@ internal static class HistoryCommands
             : $"{result.Succeeded}";
     }
 
-    /// <summary>Compacts every unit, because the units that share a range differ between the runs.</summary>
+    /// <summary>
+    /// Compacts the history up to a mark. It compacts every unit, because a compaction affects a whole range, and the
+    /// units that share a range differ between the runs.
+    /// </summary>
     public static async Task<string> CompactAsync(Step step)
     {
         if (step.Mark() is not { } mark) return Step.Skipped;
@@ -70,7 +73,7 @@ internal static class HistoryCommands
             }
             catch (Exception e) when (Step.IsCompacted(e))
             {
-                // The range has been compacted through another unit, or by a merge or a restore.
+                // The range is already compacted, by the call for another of its units or by a merge or a restore.
                 continue;
             }
         }

@@ -15,7 +15,10 @@ internal static class IndexCommands
     /// <summary>The first step that may use an index. The disturbed run is upgraded before it.</summary>
     public const int FirstStep = 16;
 
-    /// <summary>The first prefix spans all ranges of a keyspace, and contains the second.</summary>
+    /// <summary>
+    /// The key prefixes on which indexes are created. The empty prefix spans all ranges of a keyspace, and overlaps the
+    /// second prefix.
+    /// </summary>
     private static readonly string[] Prefixes = ["", "d/"];
 
     private static readonly string[] Keyspaces = [Keys.Default, Keys.Default, Keys.Default, Keys.Anywhere, Keys.Never];
@@ -74,7 +77,9 @@ internal static class IndexCommands
     public static async Task<string> QueryIndexAsync(Step step) => await PickAsync(step) is var (keyspace, index)
         ? await CompareAsync(keyspace, index, DrawQuery(step, index), step.OneOf(1, 2, 100)) : Step.Skipped;
 
-    /// <summary>The query must show the transaction's own writes.</summary>
+    /// <summary>
+    /// Queries an index inside a transaction, and checks that the result includes the transaction's own writes.
+    /// </summary>
     public static async Task<string> QueryIndexInTransactionAsync(Step step)
     {
         if (await PickAsync(step) is not var (keyspace, index)) return Step.Skipped;
@@ -96,7 +101,10 @@ internal static class IndexCommands
         });
     }
 
-    /// <summary>Follows a restore and ends each round. After a restore, an index may have to be built first.</summary>
+    /// <summary>
+    /// Checks every index against the model, after a restore and at the end of each round. Each index is created again
+    /// first, because a restored index may still have to be built.
+    /// </summary>
     public static async Task<string> AuditIndexesAsync(Step step)
     {
         List<string> results = [];
@@ -144,7 +152,10 @@ internal static class IndexCommands
         return duplicate is null ? true : throw new ViolationException($"the call succeeded although {duplicate}");
     }
 
-    /// <summary>Also requires that the product's own verification raises no false alarm.</summary>
+    /// <summary>
+    /// Compares a query of the whole index with the model. It also runs the product's index verification, which must
+    /// report no problems and the expected number of entries.
+    /// </summary>
     private static async Task<string> AuditAsync(IKvKeyspace keyspace, KvIndexDefinition index)
     {
         var result = await CompareAsync(keyspace, index, new ModelQuery(index.Name), size: 100);

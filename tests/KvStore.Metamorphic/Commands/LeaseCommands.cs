@@ -6,7 +6,9 @@ namespace KvStore.Metamorphic.Commands;
 
 internal static class LeaseCommands
 {
-    /// <summary>Also attaches a key, which is usually in another group than the lease.</summary>
+    /// <summary>
+    /// Grants a lease and attaches a key to it. The key is usually in a different group from the lease.
+    /// </summary>
     public static async Task<string> GrantLeaseAsync(Step step)
     {
         var lease =
@@ -47,7 +49,7 @@ internal static class LeaseCommands
     private static async Task<string> RevokeAsync(Step step, KvLeaseId lease)
     {
         await step.Sdk.Leases.RevokeAsync(lease);
-        // Keys in other groups are deleted after the call has returned.
+        // The lease's keys in other groups are deleted only after the revocation has returned, so wait for that.
         await step.Client.Time.SettleAsync();
         return "revoked";
     }

@@ -11,7 +11,10 @@ internal sealed class Observations(TestClient client, int step)
 {
     public static string List(IEnumerable<string> items) => $"[{string.Join("; ", items)}]";
 
-    /// <summary>The revision of an acknowledged write, which must exceed all earlier ones of its unit.</summary>
+    /// <summary>
+    /// Returns the label of an acknowledged write's revision, after checking that the revision exceeds those of all
+    /// earlier writes to the same unit.
+    /// </summary>
     public string Written(string keyspace, string key, ulong revision)
     {
         client.Labels.RequireGrowth($"the revision of {keyspace} {Keys.UnitOf(key)}", revision);
@@ -23,14 +26,17 @@ internal sealed class Observations(TestClient client, int step)
     public string Lease(string keyspace, KvLeaseId lease) =>
         client.Labels.Learn(LeaseScope(keyspace), lease.Value, step);
 
-    /// <summary>Lists the leases that the client knows. A restore omits those that have no keys.</summary>
+    /// <summary>
+    /// Lists the labels of the given leases, and skips leases without a label. A restore omits leases that have no
+    /// keys.
+    /// </summary>
     public string KnownLeases(string keyspace, IEnumerable<KvLeaseId> leases) => List(leases
         .Select(lease => client.Labels.Find(LeaseScope(keyspace), lease.Value)).OfType<string>()
         .Order(StringComparer.Ordinal));
 
     public string Expiry(TimeSpan remaining) => Schedule.DescribeExpiry(client.Time.Elapsed + remaining);
 
-    /// <summary>An entry of the current state.</summary>
+    /// <summary>Describes the current version of an entry, and assigns labels to any new numbers in it.</summary>
     public string Current(string keyspace, KvEntry? entry) => entry is { } found
         ? Describe(keyspace, found, Learn) + (found.TimeToLive is { } remaining ? $" {Expiry(remaining)}" : "")
         : "none";
@@ -49,7 +55,8 @@ internal sealed class Observations(TestClient client, int step)
         List(entries.Select(entry => Past(keyspace, entry)));
 
     /// <summary>
-    /// Events are ordered only within a unit, and keys that expire in the same round may do so in any order.
+    /// Describes watch events, grouped by key. Their overall order cannot be compared, because events are ordered only
+    /// within a unit, and keys that expire in the same round may do so in any order.
     /// </summary>
     public string Events(string keyspace, List<KvWatchEvent> events)
     {

@@ -47,7 +47,9 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
         }
     }
 
-    /// <summary>Names an error that is a regular result. Any other error fails the run.</summary>
+    /// <summary>
+    /// Returns the name of an error that is a valid result of a command, or null for an error that must fail the run.
+    /// </summary>
     public static string? Refusal(Exception error) => error switch
     {
         KvInternalException or KvUnavailableException or KvTimeoutException or KvSessionExpiredException => null,
@@ -75,11 +77,14 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
 
     public string Key(string? unit = null) => Record($"{unit ?? random.Pick(Keys.Units)}{random.Next(3)}");
 
-    /// <summary>One unit, or an interval that may span ranges.</summary>
+    /// <summary>Draws a key interval, which is either one unit or a wider interval that may span ranges.</summary>
     public KvRange Interval() =>
         Chance(30) ? KvRange.Prefix(Unit()) : new KvRange(OneOf("", Key("a/")), OneOf("", "l"));
 
-    /// <summary>Draws one of the newest items, which are the most likely to be alive. Null if there is none.</summary>
+    /// <summary>
+    /// Draws the index of one of the three newest items, which are the most likely to be still valid. Returns null if
+    /// the list is empty.
+    /// </summary>
     public int? Recent<T>(List<T> items) =>
         items.Count == 0 ? null : Record(items.Count - 1 - random.Next(Math.Min(items.Count, 3)));
 
@@ -99,7 +104,7 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
         return mark.Revisions[unit];
     }
 
-    /// <summary>Draws a lease or a TTL, and a fence.</summary>
+    /// <summary>Draws the options of a write, which may include a fence and either a lease or a TTL.</summary>
     public KvWriteOptions WriteOptions(IKvKeyspace keyspace)
     {
         var fence = Chance(15) && Recent(client.Fences) is { } index ? client.Fences[index] : (KvFence?)null;

@@ -19,7 +19,8 @@ internal static class TransactionCommands
         var transaction = keyspace.Transaction().When(KvCompare.Version(read).LessThan(2))
             .Then(KvOperation.Get(KvRange.Prefix(unit ?? step.Unit())), put, nested)
             .Else(KvOperation.Get(read), KvOperation.Delete(KvRange.Prefix(unit ?? step.Unit()), KvPrevious.Returned));
-        // A transaction that also writes a key twice is invalid for two reasons, and either may be reported.
+        // Always allow cross-range keys if the transaction writes one key twice. It could otherwise be invalid for two
+        // reasons, and the two runs might report different ones.
         if (step.OneOf(true, true, true, false) || first == second) transaction = transaction.AcrossRanges();
         var result = await transaction.CommitAsync(new KvWriteOptions { Fence = options.Fence });
         return $"{result.Succeeded} {Describe(step, keyspace.Name, result.Results)}";

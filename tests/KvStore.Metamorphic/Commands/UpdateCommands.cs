@@ -5,7 +5,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Metamorphic.Commands;
 
 /// <summary>
-/// Atomic updates. Both runs could have the same bug, so a sale also checks its stock and its numbers.
+/// The commands for atomic updates. Both runs could have the same bug, so the command that sells items also checks the
+/// remaining stock and the sequence numbers of the sold items.
 /// </summary>
 internal static class UpdateCommands
 {

@@ -12,7 +12,7 @@ internal sealed record BodyStep(BodyStep.Call Kind, string Key)
 
     private static readonly string[] Keys = ["a/1", "a/2", "h/1", "p/1"];
 
-    /// <summary>The calls from <see cref="Update"/> on are atomic updates.</summary>
+    /// <summary>The kinds of calls. <see cref="Update"/> and all later members are atomic updates.</summary>
     public enum Call { Increment, Add, GetValue, GetEntry, Scan, Put, Delete, Update, KeepMaximum, Append }
 
     public static BodyStep Choose(VirtualRandom random) => new(random.Pick(Enum.GetValues<Call>()), random.Pick(Keys));

@@ -72,7 +72,10 @@ internal sealed class ContentionRun(ulong seed, TestCluster cluster)
         }
     }
 
-    /// <summary>Increments the sequence without a transaction, and therefore without taking turns.</summary>
+    /// <summary>
+    /// Increments the sequence key with plain increments. Unlike transactions, these do not wait for their turn on a
+    /// contended key.
+    /// </summary>
     private async Task WriteAsync(KvClient client)
     {
         for (var call = 0; call < 40; call++)

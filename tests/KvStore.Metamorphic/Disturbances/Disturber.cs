@@ -29,7 +29,9 @@ internal sealed class Disturber
         _restarts = [.. Enumerable.Range(0, Schedule.RestartsMax).Select(_ => _random.Next(Schedule.Steps))];
     }
 
-    /// <summary>The step before which a cluster with an old version is upgraded.</summary>
+    /// <summary>
+    /// The number of the step before which the cluster is upgraded, if it runs an old cluster version.
+    /// </summary>
     public required int UpgradeStep { get; init; }
 
     public async Task BeforeStepAsync(int step)
@@ -47,13 +49,13 @@ internal sealed class Disturber
         await FinishHandOffAsync();
         if (_random.Chance(20))
         {
-            // Only a watch that has received every event survives a merge.
+            // Let the watches catch up first, because a watch survives a merge only if it has received every event.
             await _client.Time.SettleAsync();
             if (await _ranges.MergeAsync() is { } merged) _client.DropHistory(merged.Keyspace, merged.Keys, step);
             return;
         }
         BeginHandOff();
-        // The other hand-offs overlap the next steps.
+        // Usually wait for the hand-off to finish. In the remaining cases, it runs concurrently with the next steps.
         if (_random.Chance(60)) await FinishHandOffAsync();
     }
 
@@ -84,7 +86,7 @@ internal sealed class Disturber
     {
         _client.Cluster.OldVersion = null;
         var version = await _client.Sdk.Cluster.UpgradeAsync();
-        // The SDK stops computing updates itself when it fetches a map with the new version.
+        // Fetch the new cluster map. The SDK emulates atomic updates until it sees the new version in a map.
         await _client.Sdk.Cluster.MapAsync();
         Report("Upgrade", $"to version {version}", true);
     }
@@ -101,7 +103,7 @@ internal sealed class Disturber
         }
         var usesCheckpoints = _random.Chance(50);
         await (usesCheckpoints ? _client.Cluster.RestartFromCheckpointsAsync() : _client.Cluster.RestartAsync());
-        // The watches reconnect meanwhile.
+        // Give the watches time to reconnect.
         await _client.Time.SettleAsync();
         Report(usesCheckpoints ? "RestartFromCheckpoints" : "RestartFromLog", "", true);
     }

@@ -45,7 +45,10 @@ internal sealed class RangeChanges(TestCluster cluster, VirtualRandom random, Ac
         else await TryAsync("Place", name, admin.Keyspaces.PlaceAsync(name, new KvPlacement { Replicas = 1 }));
     }
 
-    /// <summary>Returns the merged range if the merge was allowed to drop history and took effect.</summary>
+    /// <summary>
+    /// Tries to merge two adjacent ranges. Returns the merged range if the merge succeeded and was allowed to discard
+    /// history, and null in all other cases.
+    /// </summary>
     public async Task<KvRangePlace?> MergeAsync()
     {
         using var admin = cluster.Connect();

@@ -67,7 +67,10 @@ internal sealed class MemoryChannel(Func<NodeServer?> server) : ChannelBase("mem
         private static DecodingReader<T> Responses<T>(IAsyncStreamReader<byte[]> stream, Marshaller<T> marshaller,
             NodeServer server) => new(stream, marshaller, read => ReceiveAsync(read, server));
 
-        /// <summary>Reports failures as gRPC does. The caller continues outside the server's stack.</summary>
+        /// <summary>
+        /// Awaits a response, and converts failures to <see cref="RpcException"/> as gRPC does. It always yields, so
+        /// that the caller does not continue on the server's call stack.
+        /// </summary>
         private static async Task<T> ReceiveAsync<T>(Task<T> response, NodeServer server)
         {
             try

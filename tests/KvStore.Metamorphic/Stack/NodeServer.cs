@@ -39,7 +39,8 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
     }
 
     /// <summary>
-    /// Calls the services. Its methods must be the byte-array forms that <see cref="Wire.Raw"/> returns.
+    /// Invokes the services in process. Callers must pass the byte-array method descriptors that <see cref="Wire.Raw"/>
+    /// returns.
     /// </summary>
     public CallInvoker Invoker { get; }
 

@@ -12,7 +12,10 @@ internal sealed class TestCluster : IDisposable
 {
     public const int DataGroups = 3;
 
-    /// <summary>Nothing connects to this address. It is on loopback, so that a mistake reaches no other host.</summary>
+    /// <summary>
+    /// The client address of the node. Nothing connects to it, but it is a loopback address so that an accidental
+    /// connection cannot reach another host.
+    /// </summary>
     private const string ClientAddress = "127.0.0.1:1";
 
     private static readonly TimeSpan RunMax = (Schedule.Rounds + 1) * Schedule.RoundLength;
@@ -34,7 +37,10 @@ internal sealed class TestCluster : IDisposable
 
     public VirtualTime Time { get; }
 
-    /// <summary>The version of a new cluster, also of one that replaces this one. Null means the newest.</summary>
+    /// <summary>
+    /// The cluster version at which this cluster, or a cluster that replaces it, is bootstrapped. Null selects the
+    /// newest version.
+    /// </summary>
     public uint? OldVersion { get; set; }
 
     /// <summary>
@@ -126,7 +132,7 @@ internal sealed class TestCluster : IDisposable
     {
         _server?.Dispose();
         _server = null;
-        // The cancelled handlers finish first, because the code of a crashed node must not run.
+        // Let the cancelled handlers finish before the crash, because no code of a crashed node may run.
         await Time.PassAsync(0);
         ThrowIfFailed();
         _machine.Crash();

@@ -62,7 +62,8 @@ internal sealed class VirtualTime(VirtualCluster world) : TimeProvider
         {
             var generation = ++_generation;
             if (dueTime == Timeout.InfiniteTimeSpan) return true;
-            // Task.Delay rounds down to milliseconds, so a pause of up to two ticks may arrive as exactly one.
+            // Fire at the first whole tick after the due time. Task.Delay rounds down to milliseconds, so a pause of
+            // between one and two ticks may be passed in as exactly one tick.
             clock.After(Tick * (Math.Floor(dueTime / Tick) + 1), () =>
             {
                 if (generation != _generation) return;

@@ -276,7 +276,7 @@ internal sealed class Scenario
         foreach (var target in ready.SnapshotsToSend)
         {
             Show($"{replica.Id}: needs to send a snapshot to {target}");
-            // Every new replica starts with a snapshot, so it is sent without a command in the script.
+            // A new replica always needs a snapshot to start, so send it one without waiting for a script command.
             if (_replicas[target].Node.Configuration.Equals(Configuration.Empty)) SendSnapshot(replica, target, []);
         }
         replica.ReadStates.Clear();

@@ -3,9 +3,9 @@ using System.Text;
 namespace KvStore.Raft.Tests.Scenarios;
 
 /// <summary>
-/// A script: steps of commands, a line <c>----</c>, the expected output, an empty line. Lines that start with # are
-/// comments. With the environment variable KVSTORE_REWRITE=1 the expected output is replaced by the real one in the
-/// source tree.
+/// A scenario script. Each step consists of commands, a line <c>----</c>, the expected output and an empty line. Lines
+/// that start with # are comments. If the environment variable KVSTORE_REWRITE is 1, the actual output replaces the
+/// expected output in the source tree.
 /// </summary>
 internal sealed class ScenarioFile(string path)
 {

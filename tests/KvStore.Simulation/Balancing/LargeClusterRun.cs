@@ -12,7 +12,10 @@ internal sealed class LargeClusterRun
     private const double Gibibyte = 1L << 30, DataBytes = 250 * Gibibyte;
     private const double EvenLoad = 200_000, HotLoad = 50_000, NodeImbalanceMax = 1.3;
 
-    /// <summary>The load is measured with an error, so a group may stay a little above the planner's limit.</summary>
+    /// <summary>
+    /// The highest accepted load imbalance. It is slightly above the planner's limit, because the planner works with
+    /// noisy load measurements.
+    /// </summary>
     private const double LoadImbalanceMax = 1.1 * BalancingPolicy.LoadHigh;
 
     /// <summary>

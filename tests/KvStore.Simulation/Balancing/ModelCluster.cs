@@ -129,7 +129,10 @@ internal sealed class ModelCluster
 
     public void SetMode(BalancingMode mode) => Apply(new() { SetBalancing = (uint)mode });
 
-    /// <summary>A new leader has the history of hand-offs, but none of its predecessor's observations.</summary>
+    /// <summary>
+    /// Simulates a new leader of the meta group. That leader knows the history of hand-offs, but has none of its
+    /// predecessor's observations.
+    /// </summary>
     public void ChangeMetaLeader() => _surveyor = new BalancingInputBuilder(Policy);
 
     /// <summary>

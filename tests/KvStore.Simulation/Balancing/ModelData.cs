@@ -15,7 +15,7 @@ internal sealed class ModelData(int cells, int seed)
     private readonly Random _random = new(seed);
     private readonly Dictionary<(int, int), RangeDistribution> _profiles = [];
 
-    /// <summary>The sums over all cells before each index.</summary>
+    /// <summary>Prefix sums of size and load: element i is the total of all cells before cell i.</summary>
     private readonly double[] _bytes = new double[cells + 1], _load = new double[cells + 1];
 
     public int Cells => cells;
@@ -28,7 +28,7 @@ internal sealed class ModelData(int cells, int seed)
 
     public void SetLoad(Func<int, double> loadOf) => Fill(_load, loadOf);
 
-    /// <summary>The range's first cell, and the first one after it.</summary>
+    /// <summary>Returns the index of the range's first cell, and the index after its last cell.</summary>
     public (int Start, int End) CellsOf(RangeDescriptor range) =>
         (CellOf(range.Start.Span), range.End.IsEmpty ? cells : CellOf(range.End.Span));
 

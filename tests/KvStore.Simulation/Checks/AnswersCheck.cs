@@ -11,7 +11,10 @@ internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
 {
     public const string Name = "every write is answered";
 
-    /// <summary>Deadlines are one second, and a deposed leader waits one more second for the outcome.</summary>
+    /// <summary>
+    /// The time within which a write must be answered. It is generous: a write's deadline is one second, and a deposed
+    /// leader waits one more second for the outcome.
+    /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<long, (NodeLife Life, MonotonicTime Asked)> _open = [];
@@ -28,7 +31,10 @@ internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
         };
     }
 
-    /// <summary>Call this after the cluster has been healed and all clients have finished.</summary>
+    /// <summary>
+    /// Reports the writes that are still unanswered. Call this after the cluster has been healed and all clients have
+    /// finished.
+    /// </summary>
     public void Finish()
     {
         foreach (var (life, asked) in _open.Values)

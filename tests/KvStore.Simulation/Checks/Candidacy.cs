@@ -30,7 +30,7 @@ internal sealed class Candidacy(LeaseId lease, TimeSpan timeToLive, string value
 
     /// <summary>The earliest time at which the client may have resigned or given up its lease.</summary>
     public long EndCalled { get; set; } = Never;
-    /// <summary>The time from which the token is known not to lead.</summary>
+    /// <summary>The time from which the leadership with this token is known to have ended.</summary>
     public long TokenEnded { get; set; } = Never;
     /// <summary>The time from which the lease is known not to hold any leadership.</summary>
     public long LeaseEnded { get; set; } = Never;

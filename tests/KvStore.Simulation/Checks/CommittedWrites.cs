@@ -97,7 +97,8 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
             writes.Add(Read(StoredRecord.Parse(bytes, record), _values[id]));
             if (range.Keyspace == KeyspaceId.Default) _all.Add((id, writes[^1]));
         }
-        // After a split or a merge, a revision may have no write in the range.
+        // Record the store's revision instead of that of the last write, because after a split or a merge the range may
+        // have no write at its newest revision.
         if (_followed.ContainsKey(id)) _followed[id] = (range, snapshot.Revision.Value);
     }
 

@@ -26,7 +26,9 @@ internal sealed class CounterCheck(string key, Findings findings)
 
     public void Unknown() => _unknown++;
 
-    /// <summary>Call this with the value that was read after all other operations had finished.</summary>
+    /// <summary>
+    /// Checks the whole history. Pass the counter's value as read after all other operations had finished.
+    /// </summary>
     public void Finish(long? finalValue)
     {
         var results = _observations.Where(each => !each.IsRead).Select(each => each.Value).Order().ToList();

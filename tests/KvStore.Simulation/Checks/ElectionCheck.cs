@@ -28,7 +28,9 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
 
     private enum EvidenceKind { Won, Proclaimed, Seen }
 
-    /// <summary>A response which proves that a token was leading no later than the time of its return.</summary>
+    /// <summary>
+    /// A response that proves that a token had won the election by the time the response was returned.
+    /// </summary>
     private readonly record struct Evidence(long Call, long Return, ulong Token, ulong Proclaimed, EvidenceKind Kind,
         string Value)
     {

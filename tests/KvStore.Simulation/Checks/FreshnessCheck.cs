@@ -15,7 +15,9 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
 {
     public const string Name = "freshness";
 
-    /// <summary>A node measures the bound by its own clock.</summary>
+    /// <summary>
+    /// The factor that widens a staleness bound, because a node measures the bound with its own drifting clock.
+    /// </summary>
     private const double ClockError = 1.06;
 
     private readonly SortedDictionary<RangeId, List<(long Time, ulong Revision)>> _ranges = [];

@@ -2,7 +2,9 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>A leader's log holds every entry that was committed in earlier terms (paper §5.4).</summary>
+/// <summary>
+/// Checks that a leader's log holds every entry that was committed in earlier terms (Raft paper §5.4).
+/// </summary>
 internal sealed class LeaderCompletenessCheck(Findings findings) : ReplicaCheck("leader completeness", findings)
 {
     public override void BecameLeader(ObservedReplica replica, Term term)

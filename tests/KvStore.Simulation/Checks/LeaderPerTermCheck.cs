@@ -2,7 +2,7 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>At most one leader in a term (paper §5.2).</summary>
+/// <summary>Checks that each term has at most one leader (Raft paper §5.2).</summary>
 internal sealed class LeaderPerTermCheck(Findings findings) : ReplicaCheck("one leader a term", findings)
 {
     private readonly Dictionary<(GroupId, Term), ReplicaId> _leaders = [];

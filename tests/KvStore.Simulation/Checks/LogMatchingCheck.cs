@@ -4,8 +4,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// If two logs hold an entry of the same index and term, they are the same up to it (paper §5.3): the entry is the
-/// same, and so is the term of the one before it.
+/// Checks that two logs with an entry of the same index and term are identical up to that entry (Raft paper §5.3). It
+/// compares the content of the entry and the term of the preceding entry.
 /// </summary>
 internal sealed class LogMatchingCheck(Findings findings) : ReplicaCheck("log matching", findings)
 {

@@ -32,7 +32,7 @@ internal sealed class ObservedReplica(ObservedGroup group, ReplicaId id, NodeId 
     public Term BaseTerm { get; private set; }
     public LogIndex Last => Base + (ulong)_terms.Count;
 
-    /// <summary>Returns no term for an index that the log does not contain.</summary>
+    /// <summary>Returns the term of an entry, or <c>Term.None</c> if the log does not contain the index.</summary>
     public Term TermAt(LogIndex index)
     {
         if (index == Base) return BaseTerm;

@@ -9,10 +9,13 @@ internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
 {
     private readonly ReplicaCheck[] _checks = [.. checks];
     private readonly SortedDictionary<GroupId, ObservedGroup> _groups = [];
-    /// <summary>Used only for lookups, once per message, so its order does not affect determinism.</summary>
+    /// <summary>
+    /// The replicas by group and id. This dictionary is used for one lookup per message and is never enumerated, so its
+    /// order does not affect determinism.
+    /// </summary>
     private readonly Dictionary<(GroupId, ReplicaId), ObservedReplica> _replicas = [];
 
-    /// <summary>How often some replica became the leader of its group.</summary>
+    /// <summary>The number of times that any replica has become the leader of its group.</summary>
     public long Leaderships { get; private set; }
 
     /// <summary>

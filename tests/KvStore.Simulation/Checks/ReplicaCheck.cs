@@ -26,5 +26,5 @@ internal abstract class ReplicaCheck(string name, Findings findings)
     protected void Report(string what) => findings.Report(name, what);
 }
 
-/// <summary>What the checks need to know of a message.</summary>
+/// <summary>The fields of a sent Raft message that the checks use.</summary>
 internal readonly record struct SentMessage(MessageKind Kind, ReplicaId To, Term Term, LogIndex Index, bool Reject);

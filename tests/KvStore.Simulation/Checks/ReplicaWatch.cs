@@ -9,7 +9,7 @@ namespace KvStore.Simulation.Checks;
 internal sealed class ReplicaWatch
 {
     private readonly ReplicaBook _book;
-    /// <summary>Indexed by node id, and used only for lookups.</summary>
+    /// <summary>The replicas of each node, indexed by node id. The list is used only for lookups.</summary>
     private readonly List<List<(ObservedReplica Replica, GroupReplica Live)>> _onNode = [];
 
     public ReplicaWatch(VirtualCluster cluster, ReplicaBook book)
@@ -29,7 +29,8 @@ internal sealed class ReplicaWatch
     public Action<GroupReplica>? IterationEnded { get; set; }
 
     /// <summary>
-    /// Role and commit index are read from what a replica publishes, after every iteration of its node's workers.
+    /// Records the role and the commit index that each replica of the node publishes. It runs after every iteration of
+    /// the node's workers.
     /// </summary>
     private void AfterIteration(VirtualNode node)
     {

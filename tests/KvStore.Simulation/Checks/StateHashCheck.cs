@@ -5,7 +5,10 @@ namespace KvStore.Simulation.Checks;
 /// <summary>Checks that all replicas have the same state hash at every log index.</summary>
 internal sealed class StateHashCheck(Findings findings) : ReplicaCheck("state hash", findings)
 {
-    /// <summary>Indexed by log index. An entry that no replica has applied yet has no replica id.</summary>
+    /// <summary>
+    /// For each group and log index, the state hash and the first replica that applied the entry. The replica id is
+    /// <c>ReplicaId.None</c> if no replica has applied the entry yet.
+    /// </summary>
     private readonly Dictionary<GroupId, List<(ulong Hash, ReplicaId First)>> _hashes = [];
 
     public override void Applied(ObservedReplica replica, LogIndex index, ulong hash)

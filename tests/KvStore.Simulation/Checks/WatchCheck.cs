@@ -94,7 +94,9 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
             Wrong(leg, $"{error.Code}: {error.Message}");
     }
 
-    /// <summary>Call this after the last event.</summary>
+    /// <summary>
+    /// Checks that each watch has received exactly its committed writes. Call this after the last event.
+    /// </summary>
     public void Finish()
     {
         foreach (var leg in _legs)
@@ -126,7 +128,7 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
 /// <summary>One watch of a client, including its resumptions at other nodes.</summary>
 internal sealed class WatchLeg(RangeId range, WatchQuery query, string name)
 {
-    /// <summary>The range that had its keys when it was last opened.</summary>
+    /// <summary>The range that owned the watched keys when the watch was last opened.</summary>
     public RangeId Range { get; set; } = range;
 
     public WatchQuery Query => query;

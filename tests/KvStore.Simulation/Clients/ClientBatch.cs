@@ -8,7 +8,9 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>One command of one client. A second response to it is a violation.</summary>
+/// <summary>
+/// A write batch that holds one command of one client. Completing the batch twice is reported as a violation.
+/// </summary>
 internal sealed class ClientBatch(Action<Reply<CommandResult>> answered, Action<string> broken) : WriteBatch
 {
     private bool _done;

@@ -15,7 +15,7 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
     /// <summary>How many of 1,000 requests and responses are lost.</summary>
     public int LostOfThousand { get; set; }
 
-    /// <summary>Null if clients call every node directly.</summary>
+    /// <summary>Forwards calls through other nodes. Null if clients call every node directly.</summary>
     public ForwardedCalls? Forwarding { get; init; }
 
     public Task<Reply<T>> CallAsync<T>(VirtualNode node, TimeSpan timeLimit,
@@ -62,7 +62,10 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
         });
     }
 
-    /// <summary>With regions, half of the messages come from the node's own region and the rest from any.</summary>
+    /// <summary>
+    /// Returns a random delay for a message between a client and the node. In a cluster with regions, the client is in
+    /// the node's region for half of the messages, and in a random region for the rest.
+    /// </summary>
     private TimeSpan Delay(VirtualNode node)
     {
         var local = TimeSpan.FromMicroseconds(30 + _random.Next(600));

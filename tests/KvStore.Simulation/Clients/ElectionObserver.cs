@@ -54,7 +54,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             if (Last is null || !Last.IsOf(reply.Answer!)) Run.OperationAnswered();
             Last = check.Seen(called, client.Time, reply.Answer!);
         }
-        // The watch of a dead node needs no disposal.
+        // Dispose of the watch only if its node is still running. A dead node has nothing to release.
         if (!life.HasEnded) watch.Dispose();
     }
 

@@ -74,7 +74,10 @@ internal sealed class ForwardedCalls(SimulationRun run)
         }
     }
 
-    /// <summary>Half of the callers cancel their calls, and the others rely on the deadline.</summary>
+    /// <summary>
+    /// Waits for the reply to a forwarded call. Half of the calls are cancelled at the time limit, and the others rely
+    /// on their deadline.
+    /// </summary>
     private async Task<ForwardedReply> AwaitAsync(PendingCall pending, VirtualNode entry, TimeSpan timeLimit)
     {
         var completed = run.Answers.Watch<bool>(entry, static _ => { });

@@ -11,7 +11,7 @@ namespace KvStore.Simulation.Clients;
 /// </summary>
 internal sealed class HomeCaller(SimulatedClient client)
 {
-    /// <summary>Long enough for a request that waits for the lock.</summary>
+    /// <summary>The timeout of one attempt, which is long enough for a request that waits for the lock.</summary>
     public static readonly TimeSpan AttemptTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
     private VirtualNode? _node;

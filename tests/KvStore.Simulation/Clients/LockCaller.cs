@@ -10,7 +10,7 @@ internal sealed class LockCaller(SimulatedClient client)
 {
     private readonly HomeCaller _home = new(client);
 
-    /// <summary>Returns no lease if no group could grant one in time.</summary>
+    /// <summary>Grants a lease. The result is an empty lease id if no group could grant one in time.</summary>
     public async Task<LeaseId> GrantAsync(string name, TimeSpan timeToLive)
     {
         var command = new GroupCommand
@@ -41,7 +41,7 @@ internal sealed class LockCaller(SimulatedClient client)
         return reply.Answer.Token;
     }
 
-    /// <summary>The reply is lost if no response arrives in time.</summary>
+    /// <summary>Releases the lock. The reply is marked as lost if no response arrives in time.</summary>
     public Task<Reply<bool>> ReleaseAsync(string name, ulong token) =>
         _home.RepeatAsync<bool>(name,
             (node, _, answer) =>

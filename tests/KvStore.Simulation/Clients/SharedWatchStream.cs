@@ -85,7 +85,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
             var hasWork = _ready.Count > 0 || !_sequencer.IsPending && _steps.Count > 0;
             if (_node.IsFrozen || !hasWork) await PauseAsync(TimeSpan.FromMilliseconds(20));
             else if (client.Random.Chance(10)) await PauseAsync(TimeSpan.FromMilliseconds(5));
-            // The client is slow, so the queues of its watches fill.
+            // Simulate a slow client, so that the queues of its watches fill up.
             else if (client.Random.ChanceIn(5)) await PauseAsync(TimeSpan.FromSeconds(1));
             else DeliverRound();
         }
@@ -127,7 +127,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
             Remove(member);
             Fail(member.Leg, member.Leg.Position + 1, error);
         }
-        // The connection breaks and the response is lost.
+        // Simulate a broken connection, which loses the response.
         else if (client.Random.ChanceIn(1)) Close();
         else
         {
@@ -151,7 +151,10 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
         }
     }
 
-    /// <summary>Compaction cancels one watch. Any other error fails the whole stream.</summary>
+    /// <summary>
+    /// Handles the error of a watch. A compaction error ends only that watch, and any other error closes the whole
+    /// stream.
+    /// </summary>
     private void Fail(WatchLeg leg, ulong asked, NodeError error)
     {
         check.Refused(leg, asked, error);

@@ -10,10 +10,15 @@ using TransactionResult = KvStore.Linearizability.TransactionResult;
 
 namespace KvStore.Simulation.Clients;
 
-/// <summary>Runs transactions that are given in the history's form, and records their outcomes.</summary>
+/// <summary>
+/// Runs transactions that are described with the types of the linearizability checker, and records their outcomes in
+/// its history.
+/// </summary>
 internal sealed class TransactionCaller(LinearizabilityCheck check)
 {
-    /// <summary>Returns null after a timeout or a refusal, which the history records.</summary>
+    /// <summary>
+    /// Runs a transaction and records its outcome in the history. Returns null after a timeout or a refusal.
+    /// </summary>
     public async Task<TransactionResult?> CallAsync(SimulatedClient client, Transaction transaction)
     {
         var operation = Operation.Transact(client.HistoryNumber, transaction, client.Time);

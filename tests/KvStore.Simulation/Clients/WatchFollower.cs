@@ -36,7 +36,8 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
                     (at, answer) => Open(at, query, consumer, answer));
             if (reply.IsAnswered)
             {
-                // A stale replica may serve a range that is older than the one which the watch has reached.
+                // Look up the range in the newest cluster map. A stale replica may serve an older range than the one
+                // that the watch has already reached.
                 leg.Range = client.Run.RangeOf(key)!.Id;
                 check.Opened(leg, reply.Answer!.First.Value, acknowledged);
                 if (asked is null && client.Run.CrossesGroups) CheckStartByKey(leg, called);
@@ -99,7 +100,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
                 consumer.OnBatchAvailable = false;
                 continue;
             }
-            // The connection breaks, and the batch is lost on its way to the client.
+            // Simulate a broken connection, which loses the batch on its way to the client.
             if (client.Random.ChanceIn(20)) break;
             check.Told(leg, piece);
             if (piece.Kind == WatchBatchKind.Ended)
@@ -110,7 +111,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             if (client.Random.Chance(5))
                 await cluster.DelayAsync(client.Random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(2)));
         }
-        // A connection that breaks silently leaves a watch that nobody reads.
+        // Sometimes leave the watch open without a reader, as a connection that breaks silently does.
         if (!life.HasEnded && client.Random.Chance(70)) watch.Cancel();
     }
 

@@ -8,7 +8,10 @@ internal sealed class Explorer(TextWriter output)
     /// <summary>One in this many runs is repeated, and both traces must be equal.</summary>
     private const int TwiceEvery = 100;
 
-    /// <summary>Repeating the first seed would double the cost of the shortest explorations.</summary>
+    /// <summary>
+    /// The position of the first run that is repeated. Repeating the very first run would double the cost of the
+    /// shortest explorations.
+    /// </summary>
     private const int FirstRepeated = 2;
 
     public SimulationVerdict Run(ulong from, Limits limits, SimulationOptions options)

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.CommandLine;
 
 /// <summary>
-/// Makes a failing run smaller: less time, fewer faults (delta debugging), fewer clients, as long as the same check
-/// fails.
+/// Shrinks a failing run. It reduces the duration, the faults (by delta debugging) and the number of clients for as
+/// long as the same check still fails.
 /// </summary>
 internal sealed class Shrinker(ulong seed, TextWriter output)
 {

@@ -11,7 +11,7 @@ internal sealed class MemoryLog : ILogSource
     public Term StartTerm { get; private set; }
     public IReadOnlyList<Entry> Entries => _entries;
     public LogIndex Last => Start + (ulong)_entries.Count;
-    /// <summary>Returns no term for an index that the log does not contain.</summary>
+    /// <summary>Returns the term of an entry, or <c>Term.None</c> if the log does not contain the index.</summary>
     public Term TermAt(LogIndex index) =>
         index == Start ? StartTerm
             : index < Start || index > Last ? Term.None : _entries[(int)(index - Start) - 1].Term;

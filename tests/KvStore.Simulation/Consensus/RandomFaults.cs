@@ -8,7 +8,8 @@ internal sealed record RandomFaults
     public TimeSpan Step { get; init; } = TimeSpan.FromMilliseconds(5);
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromSeconds(1);
     /// <summary>
-    /// By how much a clock may run fast or slow, as a fraction; the lease allows for 5 % between two clocks.
+    /// The fraction by which a clock may run fast or slow. The leader lease tolerates a difference of 5% between two
+    /// clocks.
     /// </summary>
     public double Drift { get; init; } = 0.02;
 
@@ -24,15 +25,15 @@ internal sealed record RandomFaults
     public double Compact { get; init; } = 0.01;
     public double Transfer { get; init; } = 0.002;
     public double SyncPerStep { get; init; } = 0.5;
-    /// <summary>A disk stalls, so that no write becomes durable.</summary>
+    /// <summary>The probability that a disk stalls, so that no write becomes durable.</summary>
     public double Stall { get; init; }
     public TimeSpan StallMax { get; init; } = TimeSpan.FromSeconds(5);
     public double Partition { get; init; } = 0.01;
     public double PartitionEnd { get; init; } = 0.01;
-    /// <summary>A replica that has just won an election is cut off from the others.</summary>
+    /// <summary>The probability that a replica that has just won an election is cut off from the others.</summary>
     public double IsolateNewLeader { get; init; }
 
-    /// <summary>The leader is cut off from the others.</summary>
+    /// <summary>The probability that the leader is cut off from the others.</summary>
     public double IsolateLeader { get; init; }
 
     /// <summary>
@@ -47,7 +48,7 @@ internal sealed record RandomFaults
     /// <summary>Whether each membership change is a single step, so that no joint configuration is needed.</summary>
     public bool SimpleChanges { get; init; }
 
-    /// <summary>Only a majority is restarted at the end.</summary>
+    /// <summary>Whether only a majority of the replicas is restarted when the faults end.</summary>
     public bool HealMajorityOnly { get; init; }
 
     public RandomFaults Ended => this with

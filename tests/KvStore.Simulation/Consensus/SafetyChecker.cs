@@ -2,7 +2,9 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.Consensus;
 
-/// <summary>The properties of paper figure 3, checked from outside after every step.</summary>
+/// <summary>
+/// Checks the safety properties in figure 3 of the Raft paper after every step, from outside the replicas.
+/// </summary>
 internal sealed class SafetyChecker(IEnumerable<SimulatedReplica> replicas)
 {
     private readonly Dictionary<Term, ReplicaId> _leaders = [];
@@ -70,7 +72,7 @@ internal sealed class SafetyChecker(IEnumerable<SimulatedReplica> replicas)
         }
     }
 
-    /// <summary>Log matching over all durable logs.</summary>
+    /// <summary>Checks the log matching property across the durable logs of all replicas.</summary>
     public void CheckLogs()
     {
         Dictionary<(LogIndex, Term), Entry> entries = [];

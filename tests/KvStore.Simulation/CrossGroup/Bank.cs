@@ -27,11 +27,13 @@ internal sealed class Bank(string label, int accountsPerRange, Findings findings
         return (Account(from, random), Account((from + 1 + random.Next(Spans.Count - 1)) % Spans.Count, random));
     }
 
-    /// <summary>The put that adds an amount to the value that was read.</summary>
+    /// <summary>Returns a put that sets the account to its previously read balance plus the amount.</summary>
     public static TransactionOperation Add(string account, string? value, long amount) =>
         Steps.Put(account, (BalanceOf(value) + amount).ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Checks one state of all accounts. Null means that it could not be read.</summary>
+    /// <summary>
+    /// Checks that the balances in a state add up to zero. A null state could not be read, and passes the check.
+    /// </summary>
     public void Audit(string source, IEnumerable<KeyValuePair<string, string>>? state)
     {
         var accounts = state?.Where(pair => Has(pair.Key)).ToList() ?? [];

@@ -15,14 +15,16 @@ internal sealed class ContentionCheck(SimulationRun run)
     private const int Clients = 8, TransactionsEach = 5;
 
     /// <summary>
-    /// The transactions need less than a second, and the rest allows for changes of leaders. Between regions, each one
-    /// holds its first key for several round trips.
+    /// The time within which the clients must finish. The transactions need less than a second, and the rest allows for
+    /// leader changes. With regions the limit is higher, because each transaction holds its first key for several round
+    /// trips between regions.
     /// </summary>
     private TimeSpan TimeMax => TimeSpan.FromSeconds(run.Options.HasRegions ? 28 : 8);
 
     /// <summary>
-    /// Between regions, a transaction waits for seconds behind those of the other clients. A client that gave up sooner
-    /// would never see a result and would only lengthen the queue, so these clients have the SDK's timeout.
+    /// The clients' write timeout, which is that of the SDK in a cluster with regions. There, a transaction waits for
+    /// seconds behind those of other clients. A client that gave up sooner would never see a result and would only
+    /// lengthen the queue.
     /// </summary>
     private TimeSpan? WriteTimeout => run.Options.HasRegions ? TimeSpan.FromSeconds(10) : null;
 

@@ -77,7 +77,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         return read;
     }
 
-    /// <summary>The interval must lie within one range.</summary>
+    /// <summary>Scans a key interval, which must lie within one range.</summary>
     public async Task<(KeysAndValues Rows, Revision Revision)?> ScanAsync(KeyInterval keys, Revision? at = null)
     {
         var (called, consistency) = (client.Time, PickConsistency());
@@ -129,7 +129,9 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         return rows;
     }
 
-    /// <summary>The token is empty if the keys could not be reserved.</summary>
+    /// <summary>
+    /// Reserves the keys and returns the reservation token, which is empty if they could not be reserved.
+    /// </summary>
     public async Task<ByteString> ReserveAsync(IEnumerable<string> keys)
     {
         var spans = keys.Select(key => new KeySpan(Utf8(key))).ToList();
@@ -153,7 +155,10 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         return reply.IsAnswered ? reply.Answer : null;
     }
 
-    /// <summary>The outcome is Done only for a write that was applied. A definite refusal becomes Failed.</summary>
+    /// <summary>
+    /// Sends a write and returns its outcome. The outcome is Done only if the write was applied, and Failed if it was
+    /// definitely refused.
+    /// </summary>
     public async Task<WriteOutcome> WriteAsync(string key, Command command, TrackedWrite? write)
     {
         var outcome = await client.WriteAsync(key, command);

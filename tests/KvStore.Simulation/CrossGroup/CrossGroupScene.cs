@@ -42,7 +42,10 @@ internal sealed class CrossGroupScene
         LookRepeatedly();
     }
 
-    /// <summary>After all clients have ended, every group must release its key locks and commit records.</summary>
+    /// <summary>
+    /// Waits until every group has released its key locks and commit records, as it must once all clients have
+    /// finished.
+    /// </summary>
     public void WaitUntilSettled()
     {
         new Recovery(_run).Wait(() => !Leftovers().Any(), () => string.Join("; ", Leftovers()));

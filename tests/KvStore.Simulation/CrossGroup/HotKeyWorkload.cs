@@ -89,7 +89,10 @@ internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkl
         await CommitAsync(caller, pair, transaction);
     }
 
-    /// <summary>The values carry no tags of their writers, because the nodes must be able to add to them.</summary>
+    /// <summary>
+    /// Commits a transaction on a pair of counters. Its values get no <see cref="ValueTag"/>, because they must remain
+    /// integers that the nodes can increment.
+    /// </summary>
     private async Task CommitAsync(CrossGroupCaller caller, CounterCheck[] pair, Transaction transaction)
     {
         var called = caller.Client.Time;

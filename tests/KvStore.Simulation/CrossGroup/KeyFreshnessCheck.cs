@@ -4,9 +4,9 @@ using KvStore.StateMachine;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// A read, a snapshot or the start of a watch covers every write to its keys that was acknowledged before the call.
-/// <see cref="FreshnessCheck"/> cannot verify this across groups, because a transaction reports the revision of only
-/// one range. This check finds the other revisions in the stored history, at the end of the run.
+/// Checks that a read, a snapshot or the start of a watch includes every write to its keys that was acknowledged before
+/// the call. <see cref="FreshnessCheck"/> cannot verify this across groups, because a transaction reports the revision
+/// of only one range. This check finds the other revisions in the stored history, at the end of the run.
 /// </summary>
 internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, AtomicWritesCheck writes)
 {

@@ -7,7 +7,9 @@ internal readonly record struct KeyInterval(string Start, string End)
 
     public static KeyInterval Under(string prefix) => new(prefix, prefix[..^1] + (char)(prefix[^1] + 1));
 
-    /// <summary>An empty end stands for the end of the keyspace.</summary>
+    /// <summary>
+    /// Whether the interval contains the key. An empty <see cref="End"/> means the end of the keyspace.
+    /// </summary>
     public bool Contains(string key) =>
         string.CompareOrdinal(key, Start) >= 0 && (End.Length == 0 || string.CompareOrdinal(key, End) < 0);
 

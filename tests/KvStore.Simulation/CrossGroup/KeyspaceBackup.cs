@@ -12,7 +12,7 @@ internal sealed class KeyspaceBackup(SimulationRun run)
 
     public IEnumerable<RangeBackup.Change> Changes => _ranges.SelectMany(range => range.Changes);
 
-    /// <summary>Places the retention holds. Only later writes are saved.</summary>
+    /// <summary>Places a retention hold on each range. The backup contains only the writes after that point.</summary>
     public Task StartAsync()
     {
         run.NewestMap();

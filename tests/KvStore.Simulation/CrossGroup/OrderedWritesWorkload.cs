@@ -13,7 +13,7 @@ internal sealed class OrderedWritesWorkload(SimulationRun run, string name)
 {
     private const int KeysPerRange = 2, BurstMax = 12;
 
-    /// <summary>Enough writes to outlast the key locks of a snapshot.</summary>
+    /// <summary>The number of writes in a long burst, which is enough to outlast the key locks of a snapshot.</summary>
     private const int LongBurst = 200;
 
     internal sealed class Writer(string label)
@@ -34,7 +34,10 @@ internal sealed class OrderedWritesWorkload(SimulationRun run, string name)
         public IReadOnlyList<KeyInterval> Spans { get; } =
             [.. Steps.RangeLetters.Select(letter => KeyInterval.Under($"{letter}-{label}/"))];
 
-        /// <summary>The payloads by key, initially and after each write that has begun.</summary>
+        /// <summary>
+        /// The expected payload of each key: first the initial state, then the state after each write that has been
+        /// started.
+        /// </summary>
         public List<ImmutableSortedDictionary<string, string>> States { get; } =
             [ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal)];
 

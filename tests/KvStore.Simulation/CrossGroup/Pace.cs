@@ -17,7 +17,10 @@ internal sealed class Pace(VirtualCluster cluster, FaultPlan plan)
 
     private readonly Queue<MonotonicTime> _beforeFaults = new();
 
-    /// <summary>The times of the plan are counted from now.</summary>
+    /// <summary>
+    /// Schedules a moment of joint activity shortly before each planned fault. The times in the fault plan are relative
+    /// to this call.
+    /// </summary>
     public void Start()
     {
         var random = VirtualRandom.Stream(cluster.Seed, "pace");

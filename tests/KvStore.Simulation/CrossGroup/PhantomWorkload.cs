@@ -4,8 +4,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// A table on both sides of a range boundary has two or three rows, once it has been filled. Each client scans it, and
-/// inserts or deletes a row provided that both intervals are unchanged. A missed insert or tombstone breaks the limits.
+/// Detects phantoms. A table spans a range boundary and, once filled, must always have two or three rows. Each client
+/// scans the table, and inserts or deletes a row on condition that the intervals on both sides of the boundary are
+/// unchanged. If that condition misses an insert or a deletion, the row count leaves its limits.
 /// </summary>
 internal sealed class PhantomWorkload(SimulationRun run, string name) : TeamWorkload<PhantomWorkload.Table>(run, name)
 {
@@ -52,7 +53,7 @@ internal sealed class PhantomWorkload(SimulationRun run, string name) : TeamWork
     protected override async Task ReadLastAsync(CrossGroupCaller caller, Table table)
     {
         var called = caller.Client.Time;
-        // Adjacent intervals are read as one, which the coordinator has to split.
+        // Read two adjacent intervals as a single interval, so that the coordinator has to split it between ranges.
         var spans = table.Spans is [var low, var high] ? [new KeyInterval(low.Start, high.End)] : table.Spans;
         Count(table, called, (await caller.ReadAtomicallyAsync(spans))?.Count, "a transaction");
     }

@@ -20,11 +20,12 @@ internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
 
     internal readonly record struct Change(string Key, string? Value, ulong Second);
 
-    /// <summary>In order of revision.</summary>
+    /// <summary>The saved writes, in order of revision.</summary>
     public List<Change> Changes { get; } = [];
 
     /// <summary>
-    /// The cluster guarantees that all writes with an earlier timestamp are in <see cref="Changes"/>.
+    /// The timestamp up to which the backup is complete. The cluster guarantees that all earlier writes are in
+    /// <see cref="Changes"/>.
     /// </summary>
     public ulong Covered { get; private set; }
 

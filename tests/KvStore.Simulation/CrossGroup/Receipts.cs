@@ -7,7 +7,7 @@ namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
 /// A few keys that transactions overwrite with a lease, with a TTL or permanently, so that keys expire while they are
-/// locked. A permanent value is never collected, and every other value is collected in the end.
+/// locked. A permanent value must never expire, and every other value must expire eventually.
 /// </summary>
 internal sealed class Receipts(SimulationRun run, string workload)
 {

@@ -10,7 +10,9 @@ internal static class Steps
     /// <summary>One letter from each initial range of the default keyspace.</summary>
     public static IReadOnlyList<string> RangeLetters { get; } = ["c", "k", "q", "w"];
 
-    /// <summary>A null value requires the key to be absent.</summary>
+    /// <summary>
+    /// Returns a compare that requires the key to have the value, or to be absent if the value is null.
+    /// </summary>
     public static Compare Holds(string key, string? value) => value is null
         ? new Compare { Key = Bytes(key), Exists = false } : new Compare { Key = Bytes(key), Value = Bytes(value) };
 

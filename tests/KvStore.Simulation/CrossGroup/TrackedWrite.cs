@@ -5,8 +5,8 @@ namespace KvStore.Simulation.CrossGroup;
 internal sealed record TrackedWrite(long Id)
 {
     /// <summary>
-    /// The alternatives for which keys this write has put, each in key order. An empty alternative means that the write
-    /// may have had no effect. Only one alternative remains once the client knows the outcome.
+    /// The sets of keys that this write may have put, each in key order. An empty set means that the write may have had
+    /// no effect. Only one set remains once the client knows the outcome.
     /// </summary>
     public required List<List<string>> Possible { get; set; }
 

@@ -11,7 +11,9 @@ internal static class ValueTag
 
     public static string PayloadOf(string value) => value[..value.LastIndexOf(Separator)];
 
-    /// <summary>Null for a deletion, and for a value of a client that tags nothing.</summary>
+    /// <summary>
+    /// Returns the id of the write that stored the value, or null for a deletion or an untagged value.
+    /// </summary>
     public static long? WriterOf(string? value) => value?.LastIndexOf(Separator) is int at and >= 0
         ? long.Parse(value.AsSpan(at + 1), CultureInfo.InvariantCulture) : null;
 }

@@ -3,7 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A clock runs fast or slow. Two clocks within the bound differ by at most the drift that the leader lease tolerates.
+/// Makes a node's clock run fast or slow. While all clocks stay within the drift bound, any two differ by no more than
+/// the leader lease tolerates.
 /// </summary>
 internal sealed class ClockDrift : IFault
 {

@@ -11,7 +11,7 @@ internal sealed class CutBetweenLeaders : IFault
     public string Name => "cut-between-leaders";
     public int Weight => 8;
 
-    /// <summary>Longer than the deadline of a call between groups.</summary>
+    /// <summary>The fault lasts longer than the deadline of a call between groups.</summary>
     public TimeSpan TimeMin => TimeSpan.FromSeconds(2.5);
 
     public Action? Begin(FaultScene scene)

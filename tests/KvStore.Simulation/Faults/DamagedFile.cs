@@ -5,16 +5,17 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Flips a bit on the disk of a stopped node, in a WAL batch that others follow or in the vote record. One intact copy
-/// of the vote is enough to start. With a corrupt WAL or two corrupt copies, the node must refuse to start, and stays
-/// down for the rest of the run. At most one node per run is corrupted.
+/// Flips a bit on the disk of a stopped node, either in the vote record or in a WAL batch that is followed by later
+/// batches. The node can start with one intact copy of the vote. With a corrupt WAL or two corrupt copies, the node
+/// must refuse to start, and stays down for the rest of the run. At most one node per run is corrupted.
 /// </summary>
 internal sealed class CorruptFile : IFault
 {
     private const int BlockBytes = 4096, HeaderBytes = 64;
     private const uint BatchMagic = 0x4257564B;
     /// <summary>
-    /// Recovery may discard the newest batches as a torn tail, but not a batch that this many others follow.
+    /// The number of batches that must follow a corrupted batch. Recovery may discard a batch nearer to the end of the
+    /// WAL as a torn write, instead of reporting corruption.
     /// </summary>
     private const ulong BatchesBehind = 4;
 
@@ -46,7 +47,7 @@ internal sealed class CorruptFile : IFault
         if (node.IsUp) scene.Run.Findings.Report("damage is refused", $"node {node.Id} starts although {what}");
     }
 
-    /// <summary>Returns null if no batch is followed by enough other batches in its segment.</summary>
+    /// <summary>Flips a bit in a WAL batch. Returns null if no batch has enough later batches in its segment.</summary>
     private static string? FlipBatch(VirtualNode node, string directory, VirtualRandom random)
     {
         List<(string Path, long Offset, ulong Segment, ulong Sequence)> batches = [];

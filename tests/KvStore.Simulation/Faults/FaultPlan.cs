@@ -34,7 +34,10 @@ internal sealed class FaultPlan
         ?? throw new UsageException($"'{name}' is not a fault. Expected one of "
             + string.Join(", ", FaultList.Nameable.Select(kind => kind.Name)));
 
-    /// <summary>Each kind is selected by its name, so that a new kind changes as few seeds as possible.</summary>
+    /// <summary>
+    /// Selects the kinds of faults for a seed. Each kind is drawn from a random stream derived from its name, so that
+    /// adding a kind changes as few seeds as possible.
+    /// </summary>
     private static List<IFault> Selection(ulong seed)
     {
         var chosen = FaultList.All.Where(kind => VirtualRandom.Stream(seed, kind.Name).Chance(55)).ToList();

@@ -5,7 +5,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The context of one fault. It has its own random stream, so that omitting another fault does not change it.
+/// The context of one fault. Each fault has its own random stream, so that omitting one fault does not change the
+/// behaviour of the others.
 /// </summary>
 internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSpan time)
 {
@@ -34,7 +35,7 @@ internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSp
     /// <summary>The region of <see cref="RunningNode"/>; null in a cluster without regions.</summary>
     public string? RunningRegion() => RunningNode() is { } node ? run.Cluster.Network.Regions?.RegionOf(node.Id) : null;
 
-    /// <summary>The leader of some group, preferably of one with data; null when there is none.</summary>
+    /// <summary>Returns the leader of a random group, or null if that group has no leader.</summary>
     public VirtualNode? Leader()
     {
         var group = new GroupId((ulong)random.Next(run.Groups));

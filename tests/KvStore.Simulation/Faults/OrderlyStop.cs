@@ -42,7 +42,8 @@ internal sealed class OrderlyStop(bool flipsBits) : IFault
         if (isSealed) node.Stopped();
         else node.Kill();
         if (flipsBits && isSealed && scene.Run.Machines.MayCorrupt(node)) Flip(scene, node);
-        // The fault's planned end has already passed if the stop took longer than its duration.
+        // Schedule the restart from here, because the fault's planned end has already passed if the stop took longer
+        // than the fault's duration.
         scene.Cluster.Clock.After(scene.Time, () => scene.Run.Machines.Start(node));
     }
 

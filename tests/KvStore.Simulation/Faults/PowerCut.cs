@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>The machine loses power: what was not synced is lost or torn.</summary>
+/// <summary>Cuts the power of a machine, so that its unsynced data is lost or torn.</summary>
 internal sealed class PowerCut : IFault
 {
     public string Name => "power";

@@ -1,6 +1,9 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>All machines of one region lose power at once. In half the cases the region has a leader.</summary>
+/// <summary>
+/// Cuts the power of all machines in one region at once. In half of the cases, the fault picks the region of a group's
+/// leader.
+/// </summary>
 internal sealed class RegionLoss : IFault
 {
     public string Name => "region-loss";

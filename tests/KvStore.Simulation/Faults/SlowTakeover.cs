@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A leader is killed while the other nodes apply nothing. Its successor then leads for a while with committed entries
-/// that its applied state does not show yet.
+/// Kills a leader while the other nodes' apply workers are stalled. The new leader then serves requests for a while
+/// before it has applied all committed entries.
 /// </summary>
 internal sealed class SlowTakeover : IFault
 {
@@ -11,7 +11,7 @@ internal sealed class SlowTakeover : IFault
     public string Name => "slow-takeover";
     public int Weight => 8;
 
-    /// <summary>Long enough for an election and for the first requests to the new leader.</summary>
+    /// <summary>The fault lasts long enough for an election and for the first requests to the new leader.</summary>
     public TimeSpan TimeMin => TimeSpan.FromSeconds(1.5);
 
     public Action? Begin(FaultScene scene)

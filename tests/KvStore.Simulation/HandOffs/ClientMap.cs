@@ -7,8 +7,9 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// One client's routes. While ranges move, the client keeps its map until a call fails, and then sometimes asks a
-/// random node, whose map may be stale too. Otherwise it uses the newest map of any node.
+/// One client's cached cluster map. In a run that moves ranges, the client keeps its map until a call fails, and then
+/// sometimes fetches the map of a random node, which may be stale too. In all other runs, the client uses the newest
+/// map of any node.
 /// </summary>
 internal sealed class ClientMap(SimulationRun run, int client)
 {

@@ -37,7 +37,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     private readonly HashSet<ulong> _counted = [];
     private readonly LateSteps _lateSteps = new(run);
 
-    /// <summary>Call this when the faults begin.</summary>
+    /// <summary>Starts scheduling hand-offs. Call this when the faults begin.</summary>
     /// <param name="splitKeys">Further keys at which ranges are split.</param>
     public void Start(IEnumerable<string> splitKeys)
     {
@@ -47,7 +47,10 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
         Repeat();
     }
 
-    /// <summary>In a healed cluster, every hand-off must end in the map and in both of its groups.</summary>
+    /// <summary>
+    /// Waits until every hand-off has finished, in the cluster map and in both of its groups, as it must in a healed
+    /// cluster.
+    /// </summary>
     public void WaitUntilEnded()
     {
         new Recovery(run).Wait(() => !Unfinished().Any(), () => string.Join("; ", Unfinished()));
@@ -81,7 +84,10 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
         }
     }
 
-    /// <summary>The node's map may be stale and the groups may be busy. The meta group then refuses.</summary>
+    /// <summary>
+    /// Asks a random node to begin a random hand-off. The meta group refuses the request if that node's map is stale or
+    /// the groups are busy.
+    /// </summary>
     private void Begin()
     {
         if (run.IsOver || run.IsHalted) return;

@@ -9,8 +9,9 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// Every key has one owner at all times: no two open ranges contain it, and some range, open or closed, does. A group's
-/// ranges are those of its replica that has applied the most. They are examined after every worker iteration.
+/// Checks that every key has one owner at all times. No two open ranges may contain the same key, and every key must be
+/// in some range, open or closed. The check takes each group's ranges from the replica that has applied the most
+/// entries, and runs after every worker iteration.
 /// </summary>
 internal sealed class SingleOwnerCheck(Findings findings)
 {

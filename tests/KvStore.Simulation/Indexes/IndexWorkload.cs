@@ -17,7 +17,9 @@ internal sealed class IndexWorkload(SimulationRun run) : IWorkload
 
     private const long RaceNanoseconds = 1_000_000_000;
 
-    /// <summary>The first table is one colocation unit, and the second can be split.</summary>
+    /// <summary>
+    /// The tables of the workload. The first is a single colocation unit, and the second can be split.
+    /// </summary>
     private readonly IndexedTable[] _tables =
         [new(run.Findings, "d-team/", ModelIndex.All), new(run.Findings, "n-user-", ModelIndex.All)];
 

@@ -9,7 +9,10 @@ internal sealed class IndexedTable(Findings findings, string prefix, params IRea
 {
     public const string Check = "indexes";
 
-    /// <summary>Whether the write with each stamp was applied, if its client knows. Stamps count from 0.</summary>
+    /// <summary>
+    /// For each write, whether it was applied, or null if its client does not know. The list is indexed by the write's
+    /// stamp, a serial number that starts at 0.
+    /// </summary>
     private readonly List<bool?> _isApplied = [];
 
     public string Prefix => prefix;
@@ -21,7 +24,10 @@ internal sealed class IndexedTable(Findings findings, string prefix, params IRea
     /// <summary>Whether the unique index on names has become ready. It is never dropped afterwards.</summary>
     public bool HasNames { get; set; }
 
-    /// <summary>Whether a write of the two records that swap their unique names has been acknowledged.</summary>
+    /// <summary>
+    /// Whether the pair of records that swap their unique names exists, because a write of the pair has been
+    /// acknowledged.
+    /// </summary>
     public bool HasPair { get; set; }
 
     public long NewStamp()

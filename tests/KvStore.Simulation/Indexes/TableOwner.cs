@@ -32,7 +32,8 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
     }
 
     /// <summary>
-    /// After the faults, every temporary record must expire, and every index must become ready and exact.
+    /// Checks the table after the faults. Every record with a lease or a TTL must expire, and every index must become
+    /// ready and match the records.
     /// </summary>
     public async Task AuditAsync()
     {
@@ -47,7 +48,10 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
                 await _reader.ReadInTransactionAsync(new ModelQuery(index.Name)) && await CompareEntriesAsync(index));
     }
 
-    /// <summary>Declares the index, and deletes a record that has stopped its build. Returns a ready index.</summary>
+    /// <summary>
+    /// Creates the index, after deleting any record that made an earlier build fail. Returns the index if it is ready,
+    /// and otherwise null.
+    /// </summary>
     private async Task<IndexDescriptor?> AdvanceBuildAsync(ModelIndex index)
     {
         var definition = index.On(table.Prefix);
@@ -62,7 +66,9 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
         return created;
     }
 
-    /// <summary>The product's own verification must raise no false alarm, whatever happens meanwhile.</summary>
+    /// <summary>
+    /// Runs the product's index verification, which must report no problems despite concurrent writes and faults.
+    /// </summary>
     private async Task VerifyAsync(ModelIndex index)
     {
         var (name, position) = (IndexName.Of(index.On(table.Prefix)), ReadOnlyMemory<byte>.Empty);
@@ -79,7 +85,8 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
     }
 
     /// <summary>
-    /// A query ignores an entry whose record does not match, so this reads the leaders' stores directly.
+    /// Compares the stored index entries with the records, and returns false if either cannot be read. It reads the
+    /// leaders' stores directly, because a query would hide an entry that does not match its record.
     /// </summary>
     private async Task<bool> CompareEntriesAsync(ModelIndex index)
     {

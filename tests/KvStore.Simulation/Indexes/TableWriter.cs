@@ -18,7 +18,10 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
 
     private static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Names are written only once their index is ready, because duplicates would stop its build.</summary>
+    /// <summary>
+    /// The indexes whose fields may be written. The unique index on names is included only once it is ready, because
+    /// duplicate names would make its build fail.
+    /// </summary>
     private IEnumerable<ModelIndex> Indexes =>
         table.Indexes.Where(index => table.HasNames || index != ModelIndex.Names);
 
@@ -87,8 +90,8 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
     }
 
     /// <summary>
-    /// Swaps the unique names of two records. They have the first and the last key, so every split of the table
-    /// separates them.
+    /// Swaps the unique names of two records. These records have the first and the last key of the table, so every
+    /// split of the table puts them in different ranges.
     /// </summary>
     private async Task SwapPairAsync(long stamp)
     {
@@ -109,7 +112,7 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
     {
         var (knowledge, result) = await client.WriteAsync(key, command);
         client.Run.Cluster.Trace.Line(() => $"client {client.Number}: write {stamp} to {key}: {knowledge} {result}");
-        // ResourceExhausted says nothing about an earlier attempt of the same write.
+        // After ResourceExhausted, the outcome is unknown, because an earlier attempt may have been applied.
         if (knowledge == WriteKnowledge.Unknown || result.Status == CommandStatus.ResourceExhausted) return null;
         var isApplied = knowledge == WriteKnowledge.Done && result.Status == CommandStatus.Ok;
         if (stamp is { } known) table.Record(known, isApplied);

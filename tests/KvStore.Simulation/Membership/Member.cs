@@ -239,7 +239,8 @@ internal sealed class Member
         }
         if (!_batch.IsEmpty) _wal!.Write(_batch);
         _batch.Clear();
-        // The log after the checkpoint must be durable before the log before it is discarded.
+        // Take a checkpoint only after the batch has been written, because the entries after the checkpoint must be
+        // durable before the entries before it are discarded.
         if (Raft.Commit < Applied || Applied < (_checkpoint?.Index ?? LogIndex.None) + EntriesBetweenCheckpoints)
             return;
         _checkpoint = new MemberCheckpoint(Applied, AppliedTerm, Raft.ConfigurationAt(Applied), _hash);

@@ -112,8 +112,8 @@ internal sealed class MembershipRun
     }
 
     /// <summary>
-    /// The snapshot travels outside the network with its own delay, and the leader is notified of its outcome exactly
-    /// once.
+    /// Sends the leader's snapshot to a follower, separately from Raft messages and with its own delay. The leader is
+    /// notified of the outcome exactly once.
     /// </summary>
     public void SendSnapshot(Member leader, ReplicaId follower)
     {

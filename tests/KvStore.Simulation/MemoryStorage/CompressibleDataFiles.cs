@@ -13,7 +13,10 @@ namespace KvStore.Simulation.MemoryStorage;
 internal sealed class CompressibleDataFiles : ICompressibleLog, IDisposable
 {
     private const long ReserveBytes = 64 << 10;
-    /// <summary>The store reads whole files, so the frames may be cut anywhere.</summary>
+    /// <summary>
+    /// A nominal record size. The store reads whole files, so compression frames need not end at real record
+    /// boundaries.
+    /// </summary>
     private const int RecordBytes = 72;
     private static readonly LogFileSizes Sizes =
         new(FileBytes: 4096, PageBytes: 2048, BlockBytes: 512, FrameBytes: 160);

@@ -17,20 +17,28 @@ internal sealed class MemoryChunk
     /// <summary>Empty until something is written.</summary>
     private byte[] _bytes = [];
     /// <summary>
-    /// Whether a crash survivor shares <see cref="_bytes"/>, which must then be copied before a write.
+    /// Whether <see cref="_bytes"/> is shared with a chunk on the other side of a simulated crash, and must therefore
+    /// be copied before a write.
     /// </summary>
     private bool _isShared;
-    /// <summary>Sectors that were written; all others are zeros, whatever <see cref="_bytes"/> has there.</summary>
+    /// <summary>
+    /// A bit mask of the written sectors. All other sectors read as zeros, regardless of the content of
+    /// <see cref="_bytes"/>.
+    /// </summary>
     private uint _written;
-    /// <summary>Written since the last sync.</summary>
+    /// <summary>A bit mask of the sectors that were written since the last sync.</summary>
     private uint _dirty;
     /// <summary>
-    /// Dirty sectors that a failed sync dropped: as on Linux they read as written, and no later sync writes them.
+    /// A bit mask of the dirty sectors that a failed sync has dropped. As on Linux, reads still return their new
+    /// content, but no later sync makes it durable.
     /// </summary>
     private uint _dropped;
     /// <summary>The last durable content of the dirty sectors. The array is rented while any sector is dirty.</summary>
     private byte[] _durable = [];
-    /// <summary>Dirty sectors whose durable content is in <see cref="_durable"/>; the others were zeros.</summary>
+    /// <summary>
+    /// A bit mask of the dirty sectors whose durable content is saved in <see cref="_durable"/>. The durable content of
+    /// the other dirty sectors is all zeros.
+    /// </summary>
     private uint _kept;
 
     public bool IsDirty => _dirty != 0;

@@ -2,7 +2,7 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Simulation.MemoryStorage;
 
-/// <summary>An open file of a <see cref="MemoryFileSystem"/>; dead after a crash.</summary>
+/// <summary>An open file of a <see cref="MemoryFileSystem"/>. It can no longer be used after a crash.</summary>
 internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, MemoryFileContent content, long incarnation,
     FileOpen mode) : IFile
 {
@@ -27,7 +27,8 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
     }
 
     /// <summary>
-    /// A real disk writes zeros and syncs them. Only the sync is simulated, which takes time and can fail.
+    /// Prepares newly allocated space. The real implementation writes zeros and syncs them. This one simulates only the
+    /// sync, which takes time and can fail.
     /// </summary>
     public void PrepareFreshSpace()
     {

@@ -1,11 +1,11 @@
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The bytes of one in-memory file, sparse; what was written since the last sync can be lost in a crash.
+/// The sparse content of one in-memory file. Data that was written since the last sync can be lost in a crash.
 /// </summary>
 internal sealed class MemoryFileContent
 {
-    /// <summary>Null chunks are zeros, and durable.</summary>
+    /// <summary>The chunks of the file. A null chunk reads as zeros, also after a crash.</summary>
     private readonly List<MemoryChunk?> _chunks = [];
     private readonly List<MemoryChunk> _dirty = [];
     private long _durableLength;

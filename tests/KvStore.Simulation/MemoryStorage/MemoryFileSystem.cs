@@ -16,7 +16,9 @@ public sealed class MemoryFileSystem : IFileSystem
     private MemoryNames _names = new();
     private long _incarnation;
     private bool _stopped;
-    /// <summary>The total size of all files, or null if it must be recounted because names have changed.</summary>
+    /// <summary>
+    /// The cached total size of all files, or null if it must be recomputed because the directory tree has changed.
+    /// </summary>
     private long? _used;
 
     /// <summary>The limit on the total size of all files.</summary>
@@ -29,13 +31,13 @@ public sealed class MemoryFileSystem : IFileSystem
     public long OperationCount { get; private set; }
 
     /// <summary>
-    /// The number of the call that fails with an <see cref="IOException"/>, having done nothing; 0 for none.
+    /// The number of the call that throws an <see cref="IOException"/> without any effect, or 0 if no call fails.
     /// </summary>
     public long FailAtOperation { get; set; }
 
     /// <summary>
-    /// The number of the call at which the machine stops: it and all later calls do nothing and throw, until
-    /// <see cref="Crash"/>; 0 for none.
+    /// The number of the call at which the machine stops, or 0 if it never stops. That call and all later calls throw
+    /// without any effect, until <see cref="Crash"/> is called.
     /// </summary>
     public long StopAtOperation { get; set; }
 
@@ -43,8 +45,8 @@ public sealed class MemoryFileSystem : IFileSystem
     public bool IsStopped => _stopped;
 
     /// <summary>
-    /// While set, every sync of a file or directory fails. As on Linux, what a file's sync should have written then
-    /// reads as written, and no later sync writes it.
+    /// Whether every sync of a file or directory fails. As on Linux, reads still return the data that a failed file
+    /// sync should have written, but no later sync makes that data durable.
     /// </summary>
     public bool FailSyncs { get; set; }
 
@@ -313,7 +315,9 @@ public sealed class MemoryFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// An open file that is no longer at its path was either renamed, or deleted and then uses no space.
+    /// Updates the cached total size of all files after a write or truncation has changed a file's length. If the file
+    /// is no longer at the path under which it was opened, the cache is cleared instead, because a renamed file still
+    /// counts towards the total but a deleted file does not.
     /// </summary>
     private void LengthChanged(MemoryFile file, long before)
     {

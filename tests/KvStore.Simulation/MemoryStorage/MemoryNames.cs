@@ -5,7 +5,9 @@ namespace KvStore.Simulation.MemoryStorage;
 /// </summary>
 internal sealed class MemoryNames
 {
-    /// <summary>A null content is a directory.</summary>
+    /// <summary>
+    /// The files and directories that processes currently see, by path. A null value marks a directory.
+    /// </summary>
     private readonly SortedDictionary<string, MemoryFileContent?> _seen = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, MemoryFileContent?> _durable = new(StringComparer.Ordinal);
     /// <summary>Changes that no directory sync has made durable, in the order in which they were made.</summary>
@@ -75,7 +77,10 @@ internal sealed class MemoryNames
         _pending.RemoveRange(kept, _pending.Count - kept);
     }
 
-    /// <summary>Keeps each unsynced change at random, and drops those that depend on a lost change.</summary>
+    /// <summary>
+    /// Returns the directory tree after a power cut. Each unsynced change is kept or lost at random, and a change that
+    /// depends on a lost change is lost too.
+    /// </summary>
     public MemoryNames Survivor(ref CrashDice dice)
     {
         SortedDictionary<string, MemoryFileContent?> left = new(_durable, StringComparer.Ordinal);
@@ -85,7 +90,7 @@ internal sealed class MemoryNames
         MemoryNames survivor = new();
         foreach ((string path, MemoryFileContent? content) in left)
         {
-            // A directory sorts before its contents, which are lost if the directory is.
+            // Skip entries whose parent directory was lost. A parent sorts before its contents, so it has been handled.
             if (!survivor.IsDirectory(ParentOf(path))) continue;
             MemoryFileContent? copy = content?.Survivor(ref dice);
             survivor._seen[path] = copy;

@@ -34,7 +34,7 @@ internal sealed class MemoryRecordStore : IRecordStore
     private CompressibleDataFiles? _dataFiles;
     /// <summary>Guards the records, and prevents a checkpoint and a reclaim step from running concurrently.</summary>
     private readonly Lock _lock = new();
-    /// <summary>In log order.</summary>
+    /// <summary>The records, in log order.</summary>
     private RecordTable _records = new();
     /// <summary>
     /// How many of <see cref="_records"/> are in DATA, or -1 if DATA must be rewritten because reclamation has removed
@@ -138,7 +138,8 @@ internal sealed class MemoryRecordStore : IRecordStore
             }
             catch (DiskFullException full)
             {
-                // This is not fatal, because the old checkpoint is intact and the next one continues from it.
+                // A full disk does not fail the store permanently, because the old checkpoint is intact and the next
+                // checkpoint continues from it.
                 failure = full;
             }
             catch (IOException e)
@@ -177,7 +178,10 @@ internal sealed class MemoryRecordStore : IRecordStore
         }
     }
 
-    /// <summary>The space that FASTER would need, from which the product estimates the garbage.</summary>
+    /// <summary>
+    /// Returns the space that FASTER would need for a record. The product estimates the amount of garbage from these
+    /// sizes.
+    /// </summary>
     private static int SpaceOf(int recordBytes) => recordBytes + 40;
 
     public void Dispose()
@@ -258,7 +262,9 @@ internal sealed class MemoryRecordStore : IRecordStore
     private CompressibleDataFiles OpenDataFiles(ulong generation) =>
         new(_fileSystem, _directory, Path.GetFileName(PathOf(generation)), _logger);
 
-    /// <summary>Identifies the records of the last checkpoint.</summary>
+    /// <summary>
+    /// The name of the last checkpoint, which identifies its records by generation, length and checksum.
+    /// </summary>
     private string Name => NameOf(_generation, _dataBytes, _dataChecksum);
 
     private static string NameOf(ulong generation, long bytes, uint checksum) =>

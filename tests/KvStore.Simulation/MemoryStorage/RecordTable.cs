@@ -14,8 +14,8 @@ internal sealed class RecordTable
 
     private readonly List<Slot> _slots = [];
     /// <summary>
-    /// The newest slot of each chain, counted from 1, or 0 for an empty chain. There are at least as many chains as
-    /// records.
+    /// For each hash chain, the number of its newest slot, or 0 if the chain is empty. Slots are numbered from 1. There
+    /// are at least as many chains as records.
     /// </summary>
     private int[] _chains = new int[256];
 
@@ -45,7 +45,7 @@ internal sealed class RecordTable
         return null;
     }
 
-    /// <summary>The caller has made sure that the id is new.</summary>
+    /// <summary>Adds a record. The caller must ensure that no record has this id yet.</summary>
     public void Add(in RecordId id, byte[] record)
     {
         if (Count == _chains.Length) Grow();

@@ -20,7 +20,8 @@ internal static class PlantPins
     public static bool ConfirmsKnownSeeds => Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
 
     /// <summary>
-    /// Passes when every pinned bug is found, every bug has a line, and each new seed passes without the bug.
+    /// Runs the pinned seeds. The verification passes if every pinned bug is detected, every bug has a line in
+    /// pins.txt, and each new seed passes without its bug.
     /// </summary>
     public static SimulationVerdict Verify(TextWriter output)
     {
@@ -62,7 +63,10 @@ internal static class PlantPins
         ?? Enumerable.Range(1, OtherSeeds).Prepend(pinned).Distinct()
             .Select(seed => PlantSearch.Find(bug, world, seed)).FirstOrDefault(finding => finding is not null);
 
-    /// <summary>A seed that also fails without the planted bug does not prove that the bug is detected.</summary>
+    /// <summary>
+    /// Runs the seeds without any planted bug, and returns how many of them fail. Such a seed does not prove that its
+    /// bug is detected.
+    /// </summary>
     private static int FailWithoutBug(IEnumerable<(string World, int Seed)> pins, TextWriter output)
     {
         var failing = 0;

@@ -1,12 +1,15 @@
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// The planted bugs that are active in this process. Bugs exist only in the copy of the sources that
-/// tests/KvStore.Planting makes, where the product contains this class and their list.
+/// The planted bugs that are active in this process. In a normal build, the list of bugs is empty.
+/// tests/KvStore.Planting makes a copy of the sources that contains the bugs, in which this class lists them and is
+/// part of the product.
 /// </summary>
 public static class Plants
 {
-    /// <summary>The environment variable from which a server reads names, separated by commas.</summary>
+    /// <summary>
+    /// The environment variable from which a server reads the comma-separated names of the bugs to activate.
+    /// </summary>
     public const string Variable = "KVSTORE_PLANT";
 
     public static IReadOnlyList<PlantedBug> All { get; } = [];

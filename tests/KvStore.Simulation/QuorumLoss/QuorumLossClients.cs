@@ -122,8 +122,8 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     }
 
     /// <summary>
-    /// Polls the keys with short leases, to check that none reappears after it has expired. A key whose put was not
-    /// confirmed is skipped, and is marked for that by having the meta group as its owner.
+    /// Polls the keys with short leases, to check that none reappears after it has expired. It skips keys whose put was
+    /// not confirmed, which are marked by having the meta group as their owner.
     /// </summary>
     private async Task WatchKeysAsync()
     {
@@ -181,7 +181,10 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
         return (await node.Node.Reads.GetAsync(query, CancellationToken.None)).Value is not null;
     });
 
-    /// <summary>Null if the group has no leader, refuses the request, or does not answer in time.</summary>
+    /// <summary>
+    /// Sends a request to the leader of a group. Returns null if the group has no leader, refuses the request, or does
+    /// not answer in time.
+    /// </summary>
     private async Task<T?> AskAsync<T>(GroupId group, Func<VirtualNode, Task<T>> request) where T : struct
     {
         // Wait briefly, because the previous response may have arrived in the middle of a worker iteration.

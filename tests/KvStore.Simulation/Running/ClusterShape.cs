@@ -19,8 +19,8 @@ internal sealed record ClusterShape
     public required bool HasSpareNodes { get; init; }
 
     /// <summary>
-    /// The same cluster with two to four data groups. A snapshot cannot ask for quorum reads, so leader leases are
-    /// disabled if the clocks exceed their bound.
+    /// Returns this shape with two to four data groups. Leader leases are disabled if the clocks exceed their drift
+    /// bound, because a snapshot cannot request quorum reads instead.
     /// </summary>
     public ClusterShape WithSeveralGroups(ulong seed)
     {

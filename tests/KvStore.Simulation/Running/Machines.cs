@@ -24,7 +24,7 @@ internal sealed class Machines(SimulationRun run)
 
     public VirtualNode? UnderRepair { get; private set; }
 
-    /// <summary>The node whose removal was requested last. It is not repaired.</summary>
+    /// <summary>The node whose removal was requested most recently. It is never chosen for a repair.</summary>
     public VirtualNode? Leaving { get; set; }
 
     public void MarkCorrupt(VirtualNode node) => _corrupt.Add(node.Id);

@@ -8,8 +8,8 @@ namespace KvStore.Simulation.Running;
 internal sealed class NodeTurnover(SimulationRun run)
 {
     /// <summary>
-    /// Four nodes leave room for three replicas beside a corrupt node. With six, the meta group has more nodes than
-    /// voters.
+    /// The limits on the number of nodes. Four nodes can hold three replicas even if one node is corrupt. With six
+    /// nodes, some are not voters of the meta group.
     /// </summary>
     private const int NodesMin = 4, NodesMax = 6;
 

@@ -18,7 +18,10 @@ internal sealed class RandomPolicies
     private readonly RegionLayout _regions;
     private readonly VirtualRandom _random;
 
-    /// <summary>Call it before the nodes start. Half of the seeds have three nodes in the first region.</summary>
+    /// <summary>
+    /// Assigns regions and zones to the nodes, so it must run before they start. Half of the seeds put three nodes in
+    /// the first region.
+    /// </summary>
     public RandomPolicies(SimulationRun run)
     {
         (_run, _regions) = (run, run.Cluster.Network.Regions!);
@@ -56,7 +59,10 @@ internal sealed class RandomPolicies
         while (await _run.Operator.PauseAsync(PauseMax));
     }
 
-    /// <summary>A node with damaged files never returns, so a policy that needs it cannot be met.</summary>
+    /// <summary>
+    /// Waits until the replicas satisfy all placement policies. It skips the check if a node has corrupt files, because
+    /// that node never returns and a policy may need it.
+    /// </summary>
     public void WaitUntilMet()
     {
         if (_run.IsHalted || _run.Cluster.Nodes.Any(_run.Machines.IsCorrupt)) return;
@@ -75,7 +81,9 @@ internal sealed class RandomPolicies
         ? new() { SetNodeLocation = new() { NodeId = id.Value, Region = _regions.RegionOf(id), Zone = $"z{id}" } }
         : null;
 
-    /// <summary>Faults destroy whole replicas, so no policy has fewer than three voters.</summary>
+    /// <summary>
+    /// Picks a random placement policy. Every policy has at least three voters, because faults destroy whole replicas.
+    /// </summary>
     private PlacementPolicy Pick()
     {
         if (_random.Chance(10)) return PlacementPolicy.None;
@@ -89,7 +97,10 @@ internal sealed class RandomPolicies
         };
     }
 
-    /// <summary>A drain that raced with the policy, or a node that has left, can make a policy impossible.</summary>
+    /// <summary>
+    /// Whether the keyspace has a placement policy that the current nodes can satisfy. A concurrent drain or the
+    /// removal of a node can make a policy unsatisfiable.
+    /// </summary>
     private bool IsPossible(KeyspaceDescriptor keyspace) =>
         !keyspace.Placement.IsNone && PolicyRules.Shortage(Map, keyspace.Placement, PolicyRules.Hosts(Map)) is null;
 

@@ -174,7 +174,8 @@ internal sealed class Recovery(SimulationRun run)
     }
 
     /// <summary>
-    /// The replicas are looked up each time, because they may still move during the wait for a corrupt node.
+    /// Returns the status of the group's replicas on the given nodes. It reads the group's members from the map on
+    /// every call, because replicas may still be moving away from a corrupt node.
     /// </summary>
     private List<(NodeId Node, ReplicaStatus Status)> ReplicasOf(GroupId id, List<VirtualNode> nodes)
     {
@@ -188,7 +189,8 @@ internal sealed class Recovery(SimulationRun run)
     }
 
     /// <summary>
-    /// Polls the condition only every few milliseconds, because it costs more than the steps in between.
+    /// Runs the simulation until the condition holds, and reports a failure at the time limit. The condition is polled
+    /// only every few milliseconds, because evaluating it costs more than the simulation steps in between.
     /// </summary>
     public void Wait(Func<bool> condition, Func<string> state)
     {

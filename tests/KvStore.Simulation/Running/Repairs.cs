@@ -31,7 +31,8 @@ internal sealed class Repairs(SimulationRun run)
     }
 
     /// <summary>
-    /// An initial member restarts at once with its old settings. Any other node first requests a node identity.
+    /// Erases a node's disk and brings the node back. An initial member restarts at once with its old settings, and any
+    /// other node first requests a node identity.
     /// </summary>
     private async Task ReplaceDiskAsync(VirtualNode node)
     {
@@ -51,7 +52,8 @@ internal sealed class Repairs(SimulationRun run)
         {
             if (!node.MayRun || !node.Node.Membership.AwaitsAdmission) return null;
             var (incarnation, place) = (node.Node.Identity.Incarnation, Map.Find(node.Id)!);
-            // Deliver the response as the server would, unless another initial member has responded first.
+            // If the map already has the node's new incarnation, deliver the response to its admission request, as the
+            // server would.
             if (place.Incarnation.Span.SequenceEqual(incarnation.Span))
                 node.Node.Membership.ReplaceLostNode(place.LostReplica);
             return Replace(ByteString.CopyFrom(incarnation.Span));

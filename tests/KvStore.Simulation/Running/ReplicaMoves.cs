@@ -44,7 +44,10 @@ internal sealed class ReplicaMoves(SimulationRun run)
         });
     }
 
-    /// <summary>Picks a change regardless of the current state. The map refuses impossible ones.</summary>
+    /// <summary>
+    /// Picks a random change of the cluster map without checking that it is possible. Impossible changes are refused
+    /// when they are applied.
+    /// </summary>
     private ChangeClusterMap Pick(ClusterMap map)
     {
         var node = _random.Pick(map.Nodes);
@@ -67,11 +70,11 @@ internal sealed class ReplicaMoves(SimulationRun run)
         var group = GroupOf(map);
         var free = map.Nodes.Where(node => group.Replicas.All(replica => replica.Node != node.Id)).ToList();
         var to = free.Count == 0 || _random.Chance(10) ? _random.Pick(map.Nodes) : _random.Pick(free);
-        // The leader's own replica is the hardest to move.
+        // Prefer to move the leader's own replica, because that is the hardest case.
         var leader = run.Cluster.LeaderOf(group.Id)?.Id;
         var from = _random.Chance(40) && group.Replicas.FirstOrDefault(replica => replica.Node == leader) is { } led
             ? led : _random.Pick(group.Replicas);
-        // A surplus replica is removed again automatically.
+        // Sometimes add a replica without removing one. The cluster then removes the surplus replica automatically.
         return _random.Chance(10) ? new MoveReplica { GroupId = group.Id.Value, ToNode = to.Id.Value }
             : new MoveReplica { GroupId = group.Id.Value, FromReplica = from.Id.Value, ToNode = to.Id.Value };
     }

@@ -100,7 +100,7 @@ internal sealed class SimulationRun : IDisposable
     public SessionAnswersCheck SessionAnswers { get; }
     public AnswersCheck Answers { get; }
 
-    /// <summary>Active only while ranges move.</summary>
+    /// <summary>The check that every key has one owner. It is active only in runs that move ranges.</summary>
     public SingleOwnerCheck Owners { get; }
 
     /// <summary>Whether a workload spans groups. Only then is <see cref="CrossGroup"/> active.</summary>
@@ -127,7 +127,7 @@ internal sealed class SimulationRun : IDisposable
     /// <summary>Whether a fault has filled a disk at any time.</summary>
     public bool DiskWasFull { get; set; }
 
-    /// <summary>How often some replica became the leader of its group.</summary>
+    /// <summary>The number of times that any replica has become the leader of its group.</summary>
     public long Leaderships => _book.Leaderships;
 
     public int NewHistoryNumber() => _historyNumbers++;
@@ -143,7 +143,10 @@ internal sealed class SimulationRun : IDisposable
     public RangeDescriptor? RangeOf(string key) =>
         NewestMap()?.Resolve(KeyspaceId.Default, Encoding.UTF8.GetBytes(key));
 
-    /// <summary>The newest map that any node had; clients remember it when no node is up.</summary>
+    /// <summary>
+    /// Returns the newest cluster map that any node has had so far. The map is cached, so that clients still have one
+    /// while all nodes are down.
+    /// </summary>
     public ClusterMap? NewestMap()
     {
         foreach (var node in Cluster.Nodes)

@@ -5,7 +5,7 @@ namespace KvStore.Simulation.Updates;
 
 /// <summary>
 /// The keys of a shop, and their invariants. A sale lowers the stock and stores its id under one sequence number per
-/// item. It also records that id as the highest one if it is, and as the latest one in a JSON document.
+/// item. It also updates a key that holds the highest sale id, and a JSON document that holds the latest sale id.
 /// </summary>
 /// <param name="stockPrefix">The prefix of the stock and of the total supply.</param>
 /// <param name="counterPrefix">The prefix of the sequence's counter, the highest id and the document.</param>
@@ -70,7 +70,10 @@ internal sealed class Shop(Findings findings, string stockPrefix, string counter
 
     public void Report(string violation) => findings.Report("updates", $"shop {Stock}: {violation}");
 
-    /// <summary>Some faults write other keys at the start of a range, which may lie under the prefix.</summary>
+    /// <summary>
+    /// Whether the key is one of the numbered item keys. The prefix alone does not decide this, because some faults
+    /// write other keys at the start of a range, which may lie under the prefix.
+    /// </summary>
     private bool IsItem(string key) =>
         key.Length == itemPrefix.Length + Digits && key.StartsWith(itemPrefix, StringComparison.Ordinal);
 }

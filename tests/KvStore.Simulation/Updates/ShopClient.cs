@@ -13,7 +13,10 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
 
     private readonly CrossGroupCaller _caller = new(client);
 
-    /// <summary>Protects the stock with either a bound or an integer condition.</summary>
+    /// <summary>
+    /// Sells items with atomic updates in one transaction. Either a lower bound on the decrement or an integer compare
+    /// keeps the stock from becoming negative.
+    /// </summary>
     public async Task SellAsync()
     {
         // A sale of 10 items reveals a stock that is compared as text, because "9" sorts after "10".
@@ -109,7 +112,7 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
     {
         transaction.AcrossRanges = !shop.IsColocated;
         var (knowledge, result) = await client.WriteAsync(shop.Stock, new Command { Transaction = transaction });
-        // ResourceExhausted says nothing about an earlier attempt of the same write.
+        // After ResourceExhausted, the outcome is unknown, because an earlier attempt may have been applied.
         if (knowledge == WriteKnowledge.Unknown || result.Status == CommandStatus.ResourceExhausted) return null;
         if (knowledge == WriteKnowledge.Done && result.Status == CommandStatus.Ok)
         {
@@ -117,7 +120,8 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
         }
         else if (knowledge == WriteKnowledge.Done)
         {
-            // A JSON Patch finds no document before the first sale.
+            // Two refusals are valid: the stock is out of bounds, or a JSON Patch finds no document because nothing has
+            // been sold yet.
             var refusal = result.ReadRefusal()?.Update;
             if (refusal?.CurrentValue is { } current && isOutOfBounds(current))
                 client.Run.Count("updates out of bounds");

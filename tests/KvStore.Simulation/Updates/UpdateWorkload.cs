@@ -30,7 +30,9 @@ internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 
     public string Name => "updates";
 
-    /// <summary>These splits make the keys of one numbered put fall into two ranges.</summary>
+    /// <summary>
+    /// The keys at which ranges are split, chosen so that the keys of one numbered put can fall into two ranges.
+    /// </summary>
     public IEnumerable<string> SplitKeys =>
         from shop in _shops
         where !shop.IsColocated

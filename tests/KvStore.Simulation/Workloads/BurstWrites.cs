@@ -54,7 +54,7 @@ internal sealed class BurstWrites(string[] prefixes, int keys)
                 ? new TransactionOperation { Delete = new TransactionDelete { Key = key } }
                 : new TransactionOperation { Put = new TransactionPut { Key = key, Value = NewValue(client) } });
         }
-        // A transaction without a key is refused.
+        // Add a put if no key was chosen, because the server refuses an empty transaction.
         if (transaction.Success.Count == 0)
         {
             var put = new TransactionPut { Key = ByteString.CopyFromUtf8($"{prefix}0"), Value = NewValue(client) };

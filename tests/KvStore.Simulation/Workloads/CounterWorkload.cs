@@ -10,7 +10,7 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Counters that are incremented and read: an increment that was applied twice or lost shows in the numbers.
+/// Clients increment and read counters. The results reveal any increment that was lost or applied twice.
 /// </summary>
 internal sealed class CounterWorkload(SimulationRun run) : IWorkload
 {

@@ -26,7 +26,7 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
 
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(1), ExpiryTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>The highest acknowledged stamp of each client's user.</summary>
+    /// <summary>For each client's user, the stamp that identifies its newest acknowledged change.</summary>
     private readonly SortedDictionary<string, ulong> _stamps = new(StringComparer.Ordinal);
     private readonly SortedSet<ulong> _alarms = [];
 

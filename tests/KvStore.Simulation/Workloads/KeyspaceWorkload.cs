@@ -122,7 +122,10 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         if (read.Answer is { } value) run.Findings.Report(Name, $"the dropped keyspace {id} still returns '{value}'");
     }
 
-    /// <summary>The move overlaps the reads or the drop. The meta group refuses it if a group is busy.</summary>
+    /// <summary>
+    /// Starts moving the keyspace's range to a random group, concurrently with the following reads or the drop. The
+    /// meta group refuses the move if a group is busy.
+    /// </summary>
     private void BeginMove(SimulatedClient client, KeyspaceId id)
     {
         if (client.Random.Pick(run.Cluster.Nodes) is not { MayRun: true, Node.Map: { } map } node

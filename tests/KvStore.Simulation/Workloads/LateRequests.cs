@@ -32,7 +32,9 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     private readonly long?[] _final = new long?[Keys.Length];
     private ulong _namedSessions;
 
-    /// <summary>Whether the sessions are those of idempotency keys, which the first write to a range opens.</summary>
+    /// <summary>
+    /// Whether the clients use named sessions, as idempotency keys do. The first write to a range opens such a session.
+    /// </summary>
     public bool UsesNamedSessions { get; init; }
 
     /// <summary>

@@ -50,7 +50,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
     /// <param name="Put">The revision of the key's only write.</param>
     private sealed record Held(LeaseId Lease, TimeSpan TimeToLive, RangeDescriptor Range, string Key, Revision Put)
     {
-        /// <summary>When the newest confirmed request was sent, and when it was answered.</summary>
+        /// <summary>When the newest confirmed grant or renewal was sent.</summary>
         public MonotonicTime Sent { get; set; }
         public MonotonicTime Answered { get; set; }
         /// <summary>Whether a renewal has an unknown outcome.</summary>
@@ -162,7 +162,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
             if (!node.IsUp || node.Node.Map is null) continue;
             try
             {
-                // A replica that has not seen the key yet does not count.
+                // Ignore a replica that has not applied the put yet, because the key is absent there too.
                 var store = node.Node.Reads.Applied(held.Range.Group).Find(held.Range.Id)?.Store;
                 if (store is not null && store.Revision >= held.Put
                     && !store.TryGet(Encoding.UTF8.GetBytes(held.Key), null, out _))

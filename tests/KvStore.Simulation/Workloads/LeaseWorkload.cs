@@ -19,7 +19,10 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 {
     private const string Check = "lease";
     private static readonly string[] KeyPrefixes = ["b", "i", "q", "y"];
-    /// <summary>With clocks within their drift bound, a lease lasts for at least 1 / 1.025 of its TTL.</summary>
+    /// <summary>
+    /// The fraction of its TTL for which a lease is certainly alive. With clocks within their drift bound, a lease
+    /// lasts for at least 1 / 1.025 of its TTL.
+    /// </summary>
     private const double Certain = 0.95;
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan EndOfAllMax = TimeSpan.FromSeconds(15);
@@ -36,7 +39,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
     {
         public LeaseId Id { get; } = id;
         public TimeSpan TimeToLive { get; } = timeToLive;
-        /// <summary>When the newest confirmed request was sent.</summary>
+        /// <summary>When the newest confirmed grant or renewal was sent.</summary>
         public long Confirmed { get; set; } = confirmed;
         public bool IsRevoked { get; set; }
         /// <summary>Whether a response has reported the lease as expired.</summary>

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Clients load new keys that may span ranges. Exactly the leading keys that the result counts must exist, both at once
-/// and after the faults.
+/// Clients bulk-load new keys that may span ranges. If a result reports n loaded keys, exactly the first n keys must
+/// exist, both immediately and after the faults.
 /// </summary>
 internal sealed class LoadWorkload(SimulationRun run) : IWorkload
 {

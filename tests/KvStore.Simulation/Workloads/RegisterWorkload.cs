@@ -9,8 +9,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Puts, deletes, compare-and-swaps and all reads with a consistency guarantee, with unique values. Clients contend on
-/// a few keys, and change to new keys every few seconds so that the histories stay short enough to check.
+/// Clients run puts, deletes, compare-and-swaps and every kind of read that has a consistency guarantee. Each written
+/// value is unique. Clients contend on a few keys, and change to new keys every few seconds so that the histories stay
+/// short enough to check.
 /// </summary>
 internal sealed class RegisterWorkload(SimulationRun run) : IWorkload
 {

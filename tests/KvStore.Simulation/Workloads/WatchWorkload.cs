@@ -120,7 +120,8 @@ internal sealed class WatchWorkload : IWorkload
             < 9 => new Revision(1 + (ulong)client.Random.Between(0, (long)newest + 1)),
             _ => new Revision(newest + 100_000),
         };
-        // A watch of a whole range would have to be divided at a split, which is the job of the SDK.
+        // Watch a whole range only if ranges do not move. A split would require dividing the watch, which the SDK does
+        // but this client does not.
         var (start, end) = client.Random.Next(_run.Options.MovesRanges ? 2 : 3) switch
         {
             0 => (key, key + "\0"),

@@ -12,7 +12,8 @@ namespace KvStore.Simulation.World;
 internal sealed class FrameEncoder
 {
     /// <summary>
-    /// Frames are written here first, because computing their size in advance would take a second pass.
+    /// A scratch buffer into which each frame is encoded first, because computing a frame's size in advance would take
+    /// a second pass.
     /// </summary>
     private readonly ArrayBufferWriter<byte> _written = new(16 << 10);
     private readonly ConditionalWeakTable<SnapshotChunk, SentChunk> _chunks = [];

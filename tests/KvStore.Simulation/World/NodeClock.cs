@@ -14,7 +14,7 @@ internal sealed class NodeClock(VirtualClock clock)
     private long _baseTrue = clock.Now.Nanoseconds;
     private long _baseLocal = clock.Now.Nanoseconds;
 
-    /// <summary>Local microseconds in a second of virtual time.</summary>
+    /// <summary>The speed of this clock, in local microseconds per second of virtual time.</summary>
     public long Rate { get; private set; } = TrueRate;
 
     public MonotonicTime Now => new(_baseLocal + Scaled(clock.Now.Nanoseconds - _baseTrue, Rate, TrueRate));
@@ -52,7 +52,10 @@ internal sealed class NodeClock(VirtualClock clock)
         Version++;
     }
 
-    /// <summary>Scales in two parts, so that no product overflows 64 bits. All rates are close to a million.</summary>
+    /// <summary>
+    /// Multiplies a time by the ratio of two rates. The quotient and the remainder are scaled separately, so that no
+    /// product overflows 64 bits. All rates are close to a million.
+    /// </summary>
     private static long Scaled(long nanoseconds, long by, long of) =>
         by == of ? nanoseconds : nanoseconds / of * by + nanoseconds % of * by / of;
 }

@@ -40,7 +40,9 @@ internal sealed class NodeKeys(VirtualRandom random)
     public IFileSystem Decrypt(MemoryFileSystem disk, string directory) =>
         EncryptedFileSystem.OpenUnchanged(disk, directory, _all);
 
-    /// <summary>Flips a bit of a file under each name that it is stored with, whatever its key is.</summary>
+    /// <summary>
+    /// Flips a bit in every stored version of a file, whichever encryption key the version's name refers to.
+    /// </summary>
     public static void FlipBit(MemoryFileSystem disk, string path, long bit)
     {
         var directory = MemoryNames.ParentOf(path);

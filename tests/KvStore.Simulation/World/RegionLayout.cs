@@ -19,7 +19,10 @@ internal sealed class RegionLayout(IReadOnlyList<string> names, TimeSpan roundTr
     /// <summary>The bandwidth from one node to a node in another region. Zero means no limit.</summary>
     public long BytesPerSecond { get; init; }
 
-    /// <summary>Three regions that are 30 to 80 ms apart, some seeds with jitter or little bandwidth.</summary>
+    /// <summary>
+    /// Creates the layout of a seed, with three regions that are 30 to 80 ms apart. Some seeds add jitter or limit the
+    /// bandwidth.
+    /// </summary>
     public static RegionLayout Of(ulong seed)
     {
         var random = VirtualRandom.Stream(seed, "regions");

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>The log lines of the nodes in the readable trace.</summary>
+/// <summary>Writes the log messages of a node to the readable trace.</summary>
 internal sealed class TraceLoggerFactory(TraceLog trace, NodeId node) : ILoggerFactory, ILogger
 {
     public ILogger CreateLogger(string categoryName) => this;

@@ -99,7 +99,7 @@ internal sealed class VirtualCluster : IDisposable
     public IEnumerable<VirtualNode> Up => Nodes.Where(node => node.IsUp);
     public MonotonicTime SoonEnough => Clock.Now + TimeSpan.FromSeconds(5);
 
-    /// <summary>Changes what <see cref="OptionsOf"/> gives to every node.</summary>
+    /// <summary>Adjusts the options that <see cref="OptionsOf"/> returns for every node.</summary>
     public Func<NodeOptions, NodeOptions>? Configure { get; set; }
 
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>

@@ -29,7 +29,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
     /// <summary>The current faults of the whole network.</summary>
     public NetworkWeather Weather { get; set; } = NetworkWeather.Fine;
 
-    /// <summary>Null if the cluster has no regions.</summary>
+    /// <summary>The regions and the delays between them, or null if the cluster has no regions.</summary>
     public RegionLayout? Regions { get; set; }
 
     public ITransport Join(NodeLife life)
@@ -112,7 +112,10 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         Deliver(from, to, link, bytes, arrival);
     }
 
-    /// <summary>A frame waits for the frames before it, is transmitted, and then travels the distance.</summary>
+    /// <summary>
+    /// Returns the delay of a frame: the wait for earlier frames on the link, plus its own transmission time, plus the
+    /// latency between the two regions.
+    /// </summary>
     private TimeSpan TravelTime(RegionLayout regions, NodeId from, NodeId to, Link link, int bytes)
     {
         var (source, target) = (regions.RegionOf(from), regions.RegionOf(to));

@@ -30,7 +30,7 @@ internal sealed class VirtualNode
         Disk.AtomicBytes = Storage.Encryption.XtsCipher.BlockBytes;
     }
 
-    /// <summary>Null if the cluster does not use encryption.</summary>
+    /// <summary>The master keys of this machine, or null if the cluster does not use encryption.</summary>
     public NodeKeys? Keys { get; }
 
     /// <summary>The files of the stopped node, as the node would read them.</summary>
@@ -114,7 +114,7 @@ internal sealed class VirtualNode
         Disk.KillProcess();
     }
 
-    /// <summary>Call this after a graceful stop.</summary>
+    /// <summary>Records that the process has exited. Call this after a graceful stop.</summary>
     public void Stopped() => End();
 
     private void End()
@@ -137,14 +137,15 @@ internal sealed class VirtualNode
         _cluster.Clock.After(time, () => Thaw(life));
     }
 
-    /// <summary>Stops the machine with its clock, as a hypervisor does.</summary>
+    /// <summary>Suspends the machine and its clock for the given time, as a hypervisor does.</summary>
     public void Suspend(TimeSpan time)
     {
         var (life, stoodAt) = (Life, Clock.Now);
         _freezes++;
         _cluster.Clock.After(time, () =>
         {
-            // A machine that has lost power meanwhile already has a new clock origin.
+            // Resume the clock where it stopped, unless the machine has lost power meanwhile and has a new clock
+            // origin.
             if (life == Life) Clock.StartFrom(stoodAt);
             Thaw(life);
         });
@@ -168,8 +169,8 @@ internal sealed class VirtualNode
     }
 
     /// <summary>
-    /// This is separate from <see cref="Reached"/>, which would otherwise allocate the trace line's closure on every
-    /// call.
+    /// Pauses the process at a yield point. This method is separate from <see cref="Reached"/>, which would otherwise
+    /// allocate the closure for the trace line on every call.
     /// </summary>
     private void StandStill(YieldPoint point)
     {

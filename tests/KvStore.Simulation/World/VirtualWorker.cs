@@ -20,8 +20,8 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
     public bool IsBrief => worker.IsBrief;
 
     /// <summary>
-    /// The virtual time in nanoseconds at which the worker becomes runnable. An idle or blocked worker has a value that
-    /// is never reached.
+    /// The virtual time in nanoseconds at which the worker becomes runnable. For an idle or blocked worker, this is a
+    /// time that is never reached.
     /// </summary>
     public long RunnableFrom
     {

@@ -7,7 +7,8 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 {
     private readonly List<VirtualWorker> _workers = [];
     /// <summary>
-    /// The times are in one array, because the scheduler scans all of them before every worker iteration.
+    /// The time at which each worker becomes runnable. The times are kept in one array, because the scheduler scans all
+    /// of them before every worker iteration.
     /// </summary>
     private long[] _runnableFrom = new long[16];
     private int _clockVersion = clock.Version;

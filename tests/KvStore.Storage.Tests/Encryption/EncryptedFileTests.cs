@@ -60,7 +60,8 @@ public sealed class EncryptedFileTests
         var before = _disk.ReadAll(stored);
         using (var file = files.Open(FilePath, FileOpen.OpenExisting)) file.WriteAt(secret, 0);
 
-        // With a repeated key stream, the XOR of both versions would be the secret. 16 bytes match by chance.
+        // If the key stream were reused, the XOR of the two stored versions would equal the secret. Without reuse,
+        // about 16 bytes match by chance.
         var difference = before.Zip(_disk.ReadAll(stored), (one, other) => (byte)(one ^ other));
         Assert.InRange(difference.Zip(secret).Count(pair => pair.First == pair.Second), 0, 64);
         Assert.Equal(256, before.Chunk(16).Select(Convert.ToHexString).Distinct().Count());

@@ -20,7 +20,10 @@ public sealed class KeyChangeTests
 
     private readonly Random _random = new(1);
 
-    /// <summary>After the failure, the node restarts with a random key setting, and then loses power again.</summary>
+    /// <summary>
+    /// Interrupts a key change at each disk operation, with a power cut or an I/O error. The node then restarts with a
+    /// random key setting, writes, and loses power. All acknowledged data must survive both restarts.
+    /// </summary>
     [Theory, InlineData(0, 1), InlineData(1, 2), InlineData(1, 0)]
     public void A_crash_or_failure_at_any_disk_operation_of_a_key_change_loses_nothing(int from, int to)
     {
@@ -185,7 +188,10 @@ public sealed class KeyChangeTests
         private WalModel _acknowledged = new(), _inFlight = new();
         private ulong _replaced;
 
-        /// <summary>Writes once after each step.</summary>
+        /// <summary>
+        /// Appends one WAL batch and replaces the MANIFEST file for each element of <paramref name="steps"/>. The
+        /// values are ignored, so a caller can pass a lazy file rewrite to interleave these writes with its steps.
+        /// </summary>
         public void Run(IFileSystem files, IEnumerable<int> steps)
         {
             if (_replaced == 0) ChecksummedFile.Write(files, Data, "IDENTITY", "node"u8);

@@ -92,7 +92,7 @@ public sealed class BesideReadersTests
 
     private void Write(GroupStore store, RangeStore range, SemaphoreSlim checkpointed, Task reclaim)
     {
-        // Only keys without history are paged.
+        // With a paged index, keep only a few revisions, because only keys without history are moved to pages.
         var kept = range.Index.Budget.PageBytes == TinyIndexBudget.PageBytes ? 5UL : Kept;
         for (ulong revision = 1; revision <= Revisions; revision++)
         {

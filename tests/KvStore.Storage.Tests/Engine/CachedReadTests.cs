@@ -53,7 +53,7 @@ public sealed class CachedReadTests : IDisposable
             }
             store.ReadResident([ids[0], ids[^1]], records);
         }
-        // Closing the store has waited for all of its reads.
+        // Closing the store waits for all pending reads, so the count of log reads is final.
         Assert.Equal((true, false, 0), (records[0] is null, records[1] is null, _twins.LogReads));
     }
 

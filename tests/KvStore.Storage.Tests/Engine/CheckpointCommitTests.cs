@@ -14,7 +14,10 @@ public sealed class CheckpointCommitTests : IDisposable
 
     public void Dispose() => _twins.Dispose();
 
-    /// <summary>A commit waits for the disk and the thread pool, so it would stall the writer or the pool.</summary>
+    /// <summary>
+    /// Committing a checkpoint waits for the disk and for the thread pool. It needs its own thread, because it would
+    /// stall the writer or the pool.
+    /// </summary>
     [Fact]
     public void The_manifest_is_written_neither_by_the_writer_nor_by_the_thread_pool()
     {

@@ -92,7 +92,9 @@ public sealed class CompactionStepTests
         Assert.Equal(0, Assert.Single(again.Ranges).Index.Tables.Versions.Count);
     }
 
-    /// <summary>Revisions write some keys several times, and a split hides keys halfway through.</summary>
+    /// <summary>
+    /// Each revision may write a key several times. Halfway through, a simulated split hides half of the keys.
+    /// </summary>
     [Theory, MemberData(nameof(Seeds))]
     public void Steps_between_writes_reach_the_same_index_as_whole_compactions(int seed)
     {

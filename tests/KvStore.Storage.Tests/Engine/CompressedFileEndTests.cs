@@ -18,7 +18,8 @@ public sealed class CompressedFileEndTests : IDisposable
     {
         using var store = Open();
         var last = FillAndCompress(store);
-        // FASTER reads the next record of a hash chain with the length of the previous one.
+        // Put a larger record ahead of the file's last record in its hash chain. FASTER reads the next record of a
+        // chain with the length of the previous one, so that read extends beyond the end of the file.
         Append(store, IdWithHashOf(last), 32 * RecordBytes);
         for (var i = 1UL; store.LogEnd < 2 * FileBytes; i++) Append(store, IdOf(last.Revision.Value + i), RecordBytes);
 

@@ -31,7 +31,10 @@ public sealed class DeletedKeysTests
         Assert.Equal(Keys, Scan(0, Keys, at: 1, order).Keys.Count);
     }
 
-    /// <summary>Runs of writes split, empty and refill leaves and branches, and compactions rebuild the tree.</summary>
+    /// <summary>
+    /// Writes to consecutive keys split, empty and refill the leaves and branches of the index tree, and compactions
+    /// rebuild the tree.
+    /// </summary>
     [Theory, MemberData(nameof(Seeds))]
     public void Scans_agree_with_a_model_at_every_retained_revision(int seed)
     {
@@ -65,7 +68,10 @@ public sealed class DeletedKeysTests
         }
     }
 
-    /// <summary>Two keys exist at each revision. Both move upwards and leave deleted keys behind.</summary>
+    /// <summary>
+    /// Exactly two keys exist at each revision. The writer keeps replacing both with higher keys, so that readers must
+    /// skip the deleted keys in between.
+    /// </summary>
     [Fact]
     public async Task Readers_beside_the_writer_miss_no_key()
     {

@@ -27,7 +27,7 @@ public sealed class EngineCrashTests
             {
                 var survivor = run.FileSystem.CrashClone(seed * 1_000_003 + (ulong)stop);
                 var recovered = run.CheckRecovered(survivor);
-                // The stored index is durable before its checkpoint is, so no crash makes a start rebuild it.
+                // Recovery must log no index rebuild, because the stored index is durable before its checkpoint is.
                 Assert.Empty(run.Log.Take());
                 // A second crash follows soon, to interrupt recovery or the first checkpoint after it.
                 survivor.StopAtOperation = survivor.OperationCount + 1 + (stop * 7 + (long)seed * 5) % 23;

@@ -9,8 +9,9 @@ public sealed class HistoryJumpTests
     private const int Versions = 5000, PerMilestone = 16;
 
     /// <summary>
-    /// By definition, if the two preceding jumps have equal length, a milestone's jump spans both. Otherwise it points
-    /// to the previous milestone.
+    /// Every 16th version of a key is a milestone, and the milestones form a skew-binary skip list. In such a list, a
+    /// milestone's jump spans the two preceding jumps if they have equal length, and otherwise points to the previous
+    /// milestone.
     /// </summary>
     [Fact]
     public void A_milestone_jumps_where_a_skew_binary_list_does()
@@ -49,7 +50,9 @@ public sealed class HistoryJumpTests
         }
     }
 
-    /// <summary>The oldest version counts as milestone 0.</summary>
+    /// <summary>
+    /// Returns the position of a milestone among the key's versions. The oldest version is milestone 0.
+    /// </summary>
     private static int Milestone(int number) => number == 0 ? 0 : number * PerMilestone - 1;
 
     /// <summary>Returns the position of a jump's target, counted from the oldest version.</summary>

@@ -5,7 +5,9 @@ namespace KvStore.Storage.Tests.Engine;
 
 public sealed class KeyHistogramTests
 {
-    /// <summary>The lower half of the keys takes 8 + 8 bytes each, and the upper half 8 + 40.</summary>
+    /// <summary>
+    /// Every key has 8 bytes. The values have 8 bytes in the lower half of the keys, and 40 bytes in the upper half.
+    /// </summary>
     [Theory]
     [InlineData(0, 0)]
     [InlineData(10, 0)]

@@ -18,7 +18,9 @@ internal sealed class KnownWrites(ulong seed, int keys)
 
     public static string KeyOf(int number) => $"key/{number:0000}";
 
-    /// <summary>One to three writes of different keys; a null value deletes.</summary>
+    /// <summary>
+    /// Returns the writes of a revision, which affect one to three different keys. A null value is a deletion.
+    /// </summary>
     public IEnumerable<(string Key, string? Value)> Of(ulong revision)
     {
         var dice = Mix(seed ^ revision * 0x9E3779B97F4A7C15);

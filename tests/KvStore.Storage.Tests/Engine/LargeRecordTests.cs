@@ -6,7 +6,10 @@ using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Records that are stored in pieces. A page of the log holds one piece, and a file sixteen.</summary>
+/// <summary>
+/// Tests records that are too large for a log page and are stored in pieces. Here, a page holds one piece and a file
+/// holds sixteen.
+/// </summary>
 public sealed class LargeRecordTests
 {
     private static readonly string Large = Text(3_700_000), LongKey = Text(200_000);

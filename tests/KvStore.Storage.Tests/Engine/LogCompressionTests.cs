@@ -97,7 +97,8 @@ public sealed class LogCompressionTests : IDisposable
     }
 
     /// <summary>
-    /// A block holds 16 records. In the first format, a read can cache only those that follow the requested record.
+    /// A block holds 16 records. In the WholeBlocks format, a read can cache only the records that follow the requested
+    /// record, so that format has more misses.
     /// </summary>
     [Theory, InlineData(CompressedFormat.SmallFrames, 15), InlineData(CompressedFormat.WholeBlocks, 3)]
     public void A_cache_with_free_room_receives_the_other_records_of_a_block(CompressedFormat format, int keysPerMiss)
@@ -120,7 +121,7 @@ public sealed class LogCompressionTests : IDisposable
         Replace(new StoreTwins("faster", memoryBytes: 256 << 10, cache: _cache));
         using var store = _twins.Open();
         var (range, longKey) = (store.CreateRange(new RangeIncarnation(1)), new string('k', 66_000));
-        // The last piece is short, and shares its block with the next record.
+        // This record is stored in pieces. Its last piece is short, and shares a block with the next record.
         Put(range, longKey, "value", 1);
         for (var key = 0; key < Keys; key++) Put(range, $"key-{key}", ValueOf(key), (ulong)key + 2);
         Checkpoint(store, "");
@@ -164,7 +165,8 @@ public sealed class LogCompressionTests : IDisposable
         };
         CompressOne(store);
         _twins.BeforeChange = null;
-        // There are 16 pages to write and to sync, a table, a rename, a sync of the directory and a deletion.
+        // The test copied the disk before each change: 16 page writes, 16 syncs, the table write, a rename, a directory
+        // sync and a deletion.
         Assert.Equal(2 * 16 + 4, copies.Count);
         foreach (var copy in copies)
         {

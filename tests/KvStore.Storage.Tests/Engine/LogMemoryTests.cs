@@ -72,7 +72,10 @@ public sealed class LogMemoryTests
         }
     }
 
-    /// <summary>An append waits for the disk once the log's memory is full of unwritten pages.</summary>
+    /// <summary>
+    /// An append has to wait for the disk once the log's memory is full of unwritten pages, so a reclaim step may fill
+    /// at most half of that memory.
+    /// </summary>
     [Fact]
     public void A_reclaim_step_that_is_faster_than_the_disk_leaves_memory_for_appends()
     {
@@ -115,7 +118,7 @@ public sealed class LogMemoryTests
         GC.KeepAlive(array);
     }
 
-    /// <summary>Memory pages that reclamation frees are reused.</summary>
+    /// <summary>Reclamation frees pages of the log's memory, and reusing them must not corrupt any record.</summary>
     [Fact]
     public void Records_of_a_store_with_an_odd_number_of_pages_are_there_after_passes_and_restarts()
     {

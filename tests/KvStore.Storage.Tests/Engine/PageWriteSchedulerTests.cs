@@ -6,7 +6,8 @@ namespace KvStore.Storage.Tests.Engine;
 public sealed class PageWriteSchedulerTests
 {
     /// <summary>
-    /// The first page is being written when the store closes, the second waits behind it, the third comes afterwards.
+    /// The test queues three pages. The first is being written when the store closes, the second is waiting behind it,
+    /// and the third is added after the store has closed.
     /// </summary>
     [Fact]
     public void A_store_that_closes_waits_for_the_page_being_written_and_writes_no_other()
@@ -51,8 +52,8 @@ public sealed class PageWriteSchedulerTests
         BlockingCollection<string> done = [];
         void Add(string page, bool mayWait = true) =>
             pages.Add(page[0], () => done.Add(page), () => done.Add($"{page} refused"), mayWait);
-        // Pages are written in order. If a page is still unwritten after a later page of another store, the scheduler
-        // has held it back.
+        // Returns the pages written so far. Pages are written in order, so this queues a marker page for another store
+        // and waits for it. Any earlier page that is still unwritten has been held back by the scheduler.
         string Done()
         {
             other.Add(0, () => done.Add("."), () => { }, mayWait: true);

@@ -5,7 +5,10 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The disk takes no time, so the clock that this class provides advances only in pauses.</summary>
+/// <summary>
+/// Tests the throttling of page writes. This class also serves as the clock. Disk operations take no time, so the clock
+/// advances only while the throttle pauses.
+/// </summary>
 public sealed class PageWriteThrottleTests : TimeProvider
 {
     private const int PageBytes = 4 << 20, BlockBytes = 128 << 10;

@@ -68,7 +68,10 @@ public sealed class PagedIndexTests
         Assert.InRange(absent.Count(hash => KeyFilter.MayContain(filter, hash)), 0, 200);
     }
 
-    /// <summary>Saved pages are read with the same layout, filter and hash, so a change needs a new format.</summary>
+    /// <summary>
+    /// Pages that earlier releases have saved are read with the current layout, filter and hash, so changing any of
+    /// these requires a new format version.
+    /// </summary>
     [Fact]
     public void The_bytes_of_a_run_are_frozen()
     {
@@ -141,7 +144,10 @@ public sealed class PagedIndexTests
         AssertRebuilt(twins, "pages.0 fails its checksum");
     }
 
-    /// <summary>Releases up to 0.3.0 write the state without the catalog, and leave the file behind.</summary>
+    /// <summary>
+    /// Releases up to 0.3.0 write a checkpoint's state without the catalog of index pages, but leave the page file on
+    /// disk.
+    /// </summary>
     [Fact]
     public void The_pages_are_not_trusted_after_a_checkpoint_of_an_earlier_release()
     {
@@ -262,7 +268,7 @@ public sealed class PagedIndexTests
 
         range.DeleteInterval(default, new Revision(2), 0, static (ReadOnlySpan<byte> _, uint _, in KeyState _) => { });
 
-        // The backlog of tombstones has a second copy of each key.
+        // Add the key bytes once more, because the tombstone backlog holds a second copy of each key.
         Assert.InRange(range.Index.Tables.ResidentBytes + Keys * keyBytes, 0.8 * estimate, 1.05 * estimate);
     }
 
@@ -364,7 +370,7 @@ public sealed class PagedIndexTests
 
     private static StoreTwins Tiny(string kind) => new(kind, index: TinyIndexBudget.Create(partitionPages: 16));
 
-    /// <summary>Sixteen bytes without a common prefix.</summary>
+    /// <summary>Returns a 16-byte key. The keys of different numbers share no long prefix.</summary>
     private static byte[] KeyOf(int number)
     {
         var key = new byte[16];
@@ -422,7 +428,10 @@ public sealed class PagedIndexTests
         Assert.False(range.TryGet(KeyOf(keys), null, out _));
     }
 
-    /// <summary>The next start rebuilds the pages, and after a checkpoint the one after it loads them.</summary>
+    /// <summary>
+    /// Asserts that the next start rebuilds the index pages and logs the reason, and that after a checkpoint the
+    /// following start loads them without a rebuild.
+    /// </summary>
     private static void AssertRebuilt(StoreTwins twins, string reason)
     {
         using (var store = twins.Open())

@@ -73,7 +73,9 @@ public sealed class PagedModelTests : IDisposable
 
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
 
-    /// <summary>Some keys are prefixes of others, and some are too long for a page.</summary>
+    /// <summary>
+    /// Returns the key with this number. Some keys are prefixes of others, and some are too long for a page.
+    /// </summary>
     private static string KeyOf(int number) =>
         $"k{number / 3:000}" + new string('x', number % 3 * (number % 50 == 1 ? 40 : 1));
 
@@ -153,7 +155,9 @@ public sealed class PagedModelTests : IDisposable
         else _store.Reclaim();
     }
 
-    /// <summary>A restart must accept the stored pages, unless they have been deleted.</summary>
+    /// <summary>
+    /// Checkpoints and reopens the store, which must accept the stored index pages unless they have been deleted.
+    /// </summary>
     private void Restart()
     {
         EndSnapshots();

@@ -263,7 +263,10 @@ public sealed class RecordStoreTests
         for (var i = 1; i <= 9000; i++) Assert.Equal("x", GroupStoreTests.Get(Assert.Single(again.Ranges), $"key{i}"));
     }
 
-    /// <summary>Another format chains its records by a different hash, so some would not be found.</summary>
+    /// <summary>
+    /// Each format version chains its records by a different hash, so reading a store of another version would miss
+    /// some records.
+    /// </summary>
     [Theory, InlineData(1), InlineData(3)]
     public void A_store_of_another_format_is_refused_by_its_number(int format)
     {
@@ -350,15 +353,15 @@ public sealed class RecordStoreTests
     }
 
     /// <summary>
-    /// FASTER leaves this state if a reclaim step advances the begin and head addresses during a checkpoint. The
-    /// checkpoint then has the old begin address and the new head address.
+    /// The test recreates the state that FASTER leaves if a reclaim step advances the begin and head addresses during a
+    /// checkpoint. Such a checkpoint has the old begin address and the new head address.
     /// </summary>
     [Fact]
     public void A_checkpoint_whose_head_lies_above_its_begin_leaves_nothing_of_old_pages_in_new_ones()
     {
         // A scan that starts anywhere in this value would mistake it for a one-byte record.
         var likeRecords = string.Concat(Enumerable.Repeat("\u0001\0\0\00170", 100));
-        // Three such values fill most of a page.
+        // Three values of this size fill most of a page.
         var large = new string('x', 20_000);
         const int Keys = 1000, LargeKeys = 50;
         using var twins = new StoreTwins("faster");

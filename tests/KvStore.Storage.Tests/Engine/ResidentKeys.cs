@@ -2,7 +2,7 @@ using KvStore.Storage.Engine.Index;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>For tests of a <see cref="KeyIndex"/> that belongs to no range.</summary>
+/// <summary>Inspects a standalone <see cref="KeyIndex"/>, which belongs to no range.</summary>
 internal static class ResidentKeys
 {
     public static KeyLocation PlaceOf(KeyIndex index, byte[] key) =>

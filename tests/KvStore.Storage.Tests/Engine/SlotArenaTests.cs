@@ -6,7 +6,9 @@ namespace KvStore.Storage.Tests.Engine;
 
 public sealed class SlotArenaTests
 {
-    /// <summary>More slots than fit in the arrays that the arena uses before it switches to huge pages.</summary>
+    /// <summary>
+    /// The number of slots to allocate, which is enough to make the arena switch from arrays to huge pages.
+    /// </summary>
     private const int Slots = 2 * HugePage.Bytes / 64;
 
     /// <summary>Slots are accessed by address, so the garbage collector must neither move nor free them.</summary>

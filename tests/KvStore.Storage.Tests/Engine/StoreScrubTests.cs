@@ -6,7 +6,10 @@ namespace KvStore.Storage.Tests.Engine;
 
 public sealed class StoreScrubTests : IDisposable
 {
-    /// <summary>The first record of a log is at 64, and each record of these tests takes 88 bytes.</summary>
+    /// <summary>
+    /// The log offset of the second record. The first starts at offset 64, and each record of these tests takes 88
+    /// bytes.
+    /// </summary>
     private const int SecondRecord = 64 + 88;
 
     private readonly StoreTwins _twins = new("faster");
@@ -43,7 +46,10 @@ public sealed class StoreScrubTests : IDisposable
         Assert.Throws<StoreCorruptException>(_twins.Open);
     }
 
-    /// <summary>In an encrypted file, a flipped bit changes a whole block. Each mask sets other flags.</summary>
+    /// <summary>
+    /// In an encrypted file, one flipped bit garbles a whole 16-byte cipher block. The two masks set different flags in
+    /// the record header.
+    /// </summary>
     [Theory, InlineData(0x51), InlineData(0x52)]
     public void A_garbled_block_with_the_header_and_the_incarnation_of_a_record_is_found(byte mask)
     {

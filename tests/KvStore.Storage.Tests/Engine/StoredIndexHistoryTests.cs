@@ -21,7 +21,8 @@ public sealed class StoredIndexHistoryTests
             var fromIndex = Content(twins, writes);
             Assert.Empty(twins.Log.Take());
 
-            // The index is restored afterwards, so that it accumulates the effects of all runs.
+            // Delete the index files to force a rebuild, and compare the results. The original files are put back
+            // afterwards, so that the stored index accumulates the effects of all runs.
             var files = IndexFiles().ToDictionary(path => path, disk.ReadAll);
             IndexFiles().ForEach(disk.DeleteFile);
             KnownWrites.AssertSame(Content(twins, writes), fromIndex);

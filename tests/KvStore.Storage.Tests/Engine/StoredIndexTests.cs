@@ -8,7 +8,10 @@ namespace KvStore.Storage.Tests.Engine;
 public sealed class StoredIndexTests : IDisposable
 {
     private const int PageBytes = 64 << 10, Keys = 1100, ValueBytes = 2000;
-    /// <summary>The first record of a log is at 64, and all records of these tests have the same size.</summary>
+    /// <summary>
+    /// The size of every record of these tests, and the log offset of the second record. The first record starts at
+    /// offset 64.
+    /// </summary>
     private const int RecordBytes = 2096, SecondRecord = 64 + RecordBytes;
 
     private readonly StoreTwins _twins = new("faster", memoryBytes: 0);
@@ -68,7 +71,9 @@ public sealed class StoredIndexTests : IDisposable
         Assert.Empty(_twins.Log.Take());
     }
 
-    /// <summary>An earlier release leaves the index files as they are, whatever it does to the log.</summary>
+    /// <summary>
+    /// An earlier release changes the log without updating or deleting the index files, so they become stale.
+    /// </summary>
     [Theory, InlineData(false), InlineData(true)]
     public void An_index_that_an_earlier_release_has_left_behind_is_not_trusted(bool isCatalogRenamed)
     {

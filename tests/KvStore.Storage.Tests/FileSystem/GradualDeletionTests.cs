@@ -5,7 +5,10 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.FileSystem;
 
-/// <summary>These run alone, because a process that another test starts briefly inherits open descriptors.</summary>
+/// <summary>
+/// These tests do not run in parallel with others, because a child process that another test starts would briefly
+/// inherit their open file descriptors.
+/// </summary>
 [SupportedOSPlatform("linux")]
 [Collection(nameof(GradualDeletionTests))]
 [CollectionDefinition(nameof(GradualDeletionTests), DisableParallelization = true)]
@@ -62,7 +65,10 @@ public sealed class GradualDeletionTests : IDisposable
         Assert.Equal(FileBytes, new FileInfo(hardLink).Length);
     }
 
-    /// <summary>Files are truncated in order, so any earlier file has been handled when this returns.</summary>
+    /// <summary>
+    /// Deletes a large file and waits until it has been fully truncated. Deleted files are truncated in order, so all
+    /// files that were deleted earlier have also been handled by then.
+    /// </summary>
     private async Task DeleteLargeFileAsync(string name = "large")
     {
         _fileSystem.DeleteFile(Create(name));

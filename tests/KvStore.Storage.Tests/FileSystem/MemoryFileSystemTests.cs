@@ -188,7 +188,9 @@ public sealed class MemoryFileSystemTests
         Assert.True(_fileSystem.FileExists("/f"));
     }
 
-    /// <summary>Creates a file of synced ones that are overwritten with unsynced twos.</summary>
+    /// <summary>
+    /// Creates a file with 512 synced bytes of value 1, and overwrites them with unsynced bytes of value 2.
+    /// </summary>
     private IFile CreateWithUnsynced()
     {
         IFile file = Create("/f");
