@@ -30,10 +30,11 @@ skip_part() {
   [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || { echo "Nothing may be skipped, because KVSTORE_REQUIRE_INTEROP is set." >&2; exit 1; }
 }
 
-# Short-lived processes spend much of their CPU time on profiling, on spinning, and on remapping the JIT compiler's pages.
+# Short-lived processes spend much of their CPU time on profiling, on spinning, on remapping the JIT compiler's pages, and
+# on optimizing methods that are seldom called.
 # The compiler server keeps the environment of the build that starts it, so call this before the first build.
 tune_runtime_for_tests() {
-  export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0
+  export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCountThreshold=0x800
 }
 
 need_sdk() {
