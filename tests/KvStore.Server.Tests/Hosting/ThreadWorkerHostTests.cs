@@ -30,9 +30,9 @@ public sealed class ThreadWorkerHostTests : IDisposable
         {
             wakeup.Wake();
             wakeup.Wake();
-            Assert.Equal(0, worker.Turns);
+            Assert.Equal(0, worker.Iterations);
         }
-        Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Turns, worker.Thread));
+        Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Iterations, worker.Thread));
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         _clock.Release();
         wakeFirst.Wake();
         Assert.True(first.Ran.WaitOne(TimeLimit));
-        while (first.Turns < 2) Assert.True(first.Ran.WaitOne(TimeLimit));
+        while (first.Iterations < 2) Assert.True(first.Ran.WaitOne(TimeLimit));
         Assert.DoesNotContain(Environment.CurrentManagedThreadId, new[] { first.Thread, second.Thread, slow.Thread });
     }
 
@@ -66,8 +66,8 @@ public sealed class ThreadWorkerHostTests : IDisposable
         first.Turn = wakeSecond.Wake;
         second.Turn = wakeThird.Wake;
         using (InlineWorkerExecution.Collect()) wakeFirst.Wake();
-        Assert.Equal((1, Environment.CurrentManagedThreadId), (first.Turns, first.Thread));
-        Assert.Equal((1, Environment.CurrentManagedThreadId), (second.Turns, second.Thread));
+        Assert.Equal((1, Environment.CurrentManagedThreadId), (first.Iterations, first.Thread));
+        Assert.Equal((1, Environment.CurrentManagedThreadId), (second.Iterations, second.Thread));
         Assert.True(third.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, third.Thread);
     }
@@ -94,13 +94,13 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var worker = new Recorder { IsBrief = true };
         worker.Turn = () =>
         {
-            if (worker.Turns == 1) self!.Wake();
+            if (worker.Iterations == 1) self!.Wake();
         };
         self = StartHeld(worker);
         using (InlineWorkerExecution.Collect()) self.Wake();
-        Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Turns, worker.Thread));
+        Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Iterations, worker.Thread));
         _clock.Release();
-        while (worker.Turns < 2) Assert.True(worker.Ran.WaitOne(TimeLimit));
+        while (worker.Iterations < 2) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
 
@@ -110,7 +110,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var worker = new Recorder { IsBrief = true, Again = TimeSpan.FromMilliseconds(1) };
         var wakeup = _host.Start(worker);
         using (InlineWorkerExecution.Collect()) wakeup.Wake();
-        while (worker.Turns < 3) Assert.True(worker.Ran.WaitOne(TimeLimit));
+        while (worker.Iterations < 3) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
 
@@ -169,7 +169,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         leave.Set();
         Assert.True(stopper.Join(TimeLimit) && borrower.Join(TimeLimit));
         using (InlineWorkerExecution.Collect()) wakeup.Wake();
-        Assert.Equal(1, worker.Turns);
+        Assert.Equal(1, worker.Iterations);
     }
 
     /// <summary>
@@ -223,7 +223,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         public bool IsBrief { get; set; }
         public TimeSpan? Again { get; init; }
         public Action? Turn { get; set; }
-        public int Turns => Volatile.Read(ref _turns);
+        public int Iterations => Volatile.Read(ref _turns);
         public int Thread => Volatile.Read(ref _thread);
         public AutoResetEvent Ran { get; } = new(false);
 

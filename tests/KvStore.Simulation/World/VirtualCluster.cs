@@ -231,7 +231,7 @@ internal sealed class VirtualCluster : IDisposable
         {
             var (node, worker) = FindRunnable(Random.Next(runnable), now);
             Trace.Turn(node.Id, worker.Name);
-            worker.RunTurn();
+            worker.RunIteration();
             // An iteration takes time, so that no two inputs of a loop have the same timestamp.
             Clock.Advance(Clock.Now + TimeSpan.FromMicroseconds(1 + Random.Next(20)));
             IterationEnded?.Invoke(node, worker);

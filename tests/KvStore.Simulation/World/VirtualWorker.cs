@@ -40,7 +40,7 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
         host.Update(this);
     }
 
-    public void RunTurn()
+    public void RunIteration()
     {
         _woken = false;
         _due = null;

@@ -2,7 +2,7 @@ using KvStore.Node.Workers;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>The workers of one process. They run only through <see cref="VirtualWorker.RunTurn"/>.</summary>
+/// <summary>The workers of one process. They run only through <see cref="VirtualWorker.RunIteration"/>.</summary>
 internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 {
     private readonly List<VirtualWorker> _workers = [];
