@@ -5,14 +5,11 @@ namespace KvStore.Cli;
 /// <summary>
 /// Follows a script or a JSON text byte by byte, and reports whether a quoted text is open. A quote in a comment line
 /// or an apostrophe within a word opens none. Operators separate words only in a comparison, which is a line whose
-/// first word is followed by a parenthesis.
+/// first word is directly followed by a parenthesis.
 /// </summary>
 internal sealed class QuoteTracker
 {
-    private enum Position
-    {
-        LineStart, Comment, FirstWord, AfterFirstWord, BetweenWords, Word, SingleQuotes, DoubleQuotes, Escape,
-    }
+    private enum Position { LineStart, Comment, FirstWord, BetweenWords, Word, SingleQuotes, DoubleQuotes, Escape }
 
     private Position _position;
     private bool _isComparison;
@@ -21,8 +18,7 @@ internal sealed class QuoteTracker
 
     public void Advance(byte next)
     {
-        if (_position is Position.LineStart or Position.FirstWord or Position.AfterFirstWord)
-            _isComparison = next == '(';
+        if (_position is Position.LineStart or Position.FirstWord) _isComparison = next == '(';
         _position = PositionAfter((char)next);
     }
 
@@ -36,7 +32,6 @@ internal sealed class QuoteTracker
         (Position.LineStart, '#') or (Position.Comment, _) => Position.Comment,
         (_, '"') => Position.DoubleQuotes,
         (not (Position.Word or Position.FirstWord), '\'') => Position.SingleQuotes,
-        (Position.FirstWord or Position.AfterFirstWord, ' ' or '\t') => Position.AfterFirstWord,
         (_, ' ' or '\t') => Position.BetweenWords,
         _ when _isComparison && ScriptTokens.IsOperator(next) => Position.BetweenWords,
         (Position.LineStart or Position.FirstWord, _) => Position.FirstWord,

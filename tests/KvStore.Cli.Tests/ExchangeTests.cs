@@ -247,7 +247,7 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("shell", "put quoted 'b\r1'\n", "b\r1")]
     [InlineData("shell", "# A lone \" or ' mark.\rput quoted it's\rput quoted \"c\\\"\r1\"\r", "c\"\r1")]
     [InlineData("txn", "value(quoted)='a '\r\r\rput quoted d\r", "d")]
-    [InlineData("shell", "put quoted f('a\rput quoted a='b\rput quoted e\r", "e")]
+    [InlineData("shell", "put quoted f('a\rput (a='b 1\rput quoted e\r", "e")]
     public async Task A_carriage_return_in_a_quoted_value_is_data(string command, string script, string value)
     {
         await CliRun.OfBytesAsync([command], node.Endpoint, Encoding.UTF8.GetBytes(script));
