@@ -24,6 +24,8 @@ internal sealed record MemoryPlan
     private const long ProcessBytes = 160L << 20;
     /// <summary>The memory of a watch that is catching up, including its cursor but not its events.</summary>
     private const long BytesPerWatch = 16L << 10;
+    /// <summary>The allowance for a client connection's buffers, TLS state and uncounted messages.</summary>
+    private const long BytesPerConnection = 256L << 10;
 
     /// <summary>The plan for a node without a memory limit. It reduces no setting.</summary>
     public static MemoryPlan Unlimited { get; } = For(1L << 50);
@@ -81,6 +83,11 @@ internal sealed record MemoryPlan
     /// The maximum number of concurrent calls that may start while the node is <see cref="Memory.MemoryLevel.Full"/>.
     /// </summary>
     public int CallsWhenFull => (int)Math.Clamp(LimitBytes >> 27, 4, 1024);
+
+    /// <summary>
+    /// The maximum number of client connections. It is not a budget, because an idle connection takes only about 5 KiB.
+    /// </summary>
+    public int ConnectionsMax => (int)Math.Min(LimitBytes / BytesPerConnection, int.MaxValue);
 
     /// <param name="limitBytes">The memory limit, taken from the container, the machine or the configuration.</param>
     /// <param name="recordBytes">The configured record memory. It gets at most half of the limit.</param>

@@ -55,7 +55,8 @@ internal sealed class WebHostFactory(
         kestrel.Limits.Http2.InitialConnectionWindowSize = memory.ConnectionWindowBytes;
         kestrel.Limits.Http2.InitialStreamWindowSize = memory.StreamWindowBytes;
         var versions = new HttpVersionSwitch(kestrel);
-        var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting, memory.ConnectionsMax);
+        var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting,
+            node.MemoryPlan.ConnectionsMax);
         foreach (var endPoint in options.EtcdEndPoints.Prepend(options.ClientEndPoint))
         {
             kestrel.Listen(endPoint, listen =>

@@ -1,16 +1,11 @@
 namespace KvStore.Server.Memory;
 
 /// <summary>
-/// Derives the number of client connections and their buffers from the memory limit. A connection fills its buffers
+/// Derives the buffer sizes of client connections from the memory limit. A connection fills its buffers
 /// before the <see cref="MemoryBudget"/> sees a message.
 /// </summary>
 internal readonly record struct ConnectionMemory(long LimitBytes)
 {
-    /// <summary>The allowance for a connection's buffers, TLS state and uncounted messages.</summary>
-    public const int BytesPerConnection = 256 << 10;
-
-    public int ConnectionsMax => (int)Math.Min(LimitBytes / BytesPerConnection, int.MaxValue);
-
     /// <summary>
     /// The HTTP/2 receive window of one stream. It limits the buffered request bytes, and therefore how much a client
     /// can send per round trip.

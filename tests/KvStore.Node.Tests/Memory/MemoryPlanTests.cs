@@ -24,7 +24,7 @@ public sealed class MemoryPlanTests
     }
 
     /// <summary>
-    /// The budgets for stored data must leave room for traffic, because that data stays in memory. The sum of all
+    /// Stored data stays in memory, so its budgets must leave room for requests and responses. The sum of all
     /// budgets exceeds the memory limit, so the memory monitor has to enforce the limit. This test bounds the excess.
     /// </summary>
     [Theory, InlineData(MemoryPlan.LimitMebibytesMin), InlineData(512), InlineData(2048), InlineData(65_536)]
