@@ -48,6 +48,10 @@ internal sealed class CollectionReader<T>(IKvOperations keys, Schema<T> schema) 
         }
     }
 
+    /// <summary>
+    /// Queries a client-side index with three reads in sequence. Applications that need faster lookups adopt the
+    /// cluster's indexes, which take one call.
+    /// </summary>
     private async Task<KvPage<T>> ReadIndexAsync(IKvReader reader, KvIndex<T> index, KvCollectionQuery query,
         CancellationToken cancellationToken)
     {
