@@ -2,7 +2,10 @@ using KvStore.Linearizability.Anomalies;
 
 namespace KvStore.Linearizability.Tests;
 
-/// <summary>Each anomaly must be found in a minimal history, and none in strictly serializable histories.</summary>
+/// <summary>
+/// The checker must find each anomaly in a minimal history, and must find no anomaly in a strictly serializable
+/// history.
+/// </summary>
 public sealed class AnomalyTests
 {
     private static readonly TransactionStep[] Nothing = [];

@@ -14,8 +14,8 @@ internal static class BruteForce
     }
 
     /// <summary>
-    /// Returns the earliest return time at which the completed operations cannot be linearized, given all operations
-    /// called by then, or null if there is no such time.
+    /// Returns the first time at which the history stops being linearizable, or null if it never does. At each return
+    /// time, the operations that have returned must be linearized, and the operations that are still running may be.
     /// </summary>
     public static long? FirstBrokenReturn(IReadOnlyList<Operation> operations)
     {

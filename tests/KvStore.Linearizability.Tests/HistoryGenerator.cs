@@ -7,7 +7,10 @@ namespace KvStore.Linearizability.Tests;
 /// </summary>
 internal sealed class HistoryGenerator(int seed)
 {
-    /// <summary>Some histories cannot be mutated, such as a single read with an unknown outcome.</summary>
+    /// <summary>
+    /// The maximum number of attempts to mutate a history. A limit is needed because some histories cannot be mutated,
+    /// such as a single read with an unknown outcome.
+    /// </summary>
     private const int MutationAttempts = 50;
 
     private readonly Random _random = new(seed);

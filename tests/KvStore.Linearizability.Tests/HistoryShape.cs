@@ -20,6 +20,8 @@ internal sealed record HistoryShape
     /// <summary>The percentage of operations that fail without effect.</summary>
     public int FailedPercent { get; init; }
 
-    /// <summary>The longest time from call to the instant of effect, and from there to the return.</summary>
+    /// <summary>
+    /// The maximum delay between an operation's call and its effect, and also between its effect and its return.
+    /// </summary>
     public int DelayMax { get; init; } = 20;
 }

@@ -98,7 +98,7 @@ public sealed class ListAppendHistoriesTests
         static Value AsList(Value value) => value.IsAbsent ? value : value.Text.Replace("y", "y,");
     }
 
-    /// <summary>The history as it was just before a text was written for the second time.</summary>
+    /// <summary>Returns the history up to the first call that writes a value for the second time.</summary>
     private static History UntilRepetition(IEnumerable<Operation> operations)
     {
         HashSet<Value> written = [];

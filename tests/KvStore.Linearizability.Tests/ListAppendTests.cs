@@ -6,9 +6,10 @@ namespace KvStore.Linearizability.Tests;
 public sealed class ListAppendTests
 {
     /// <summary>
-    /// An operation is an optional outcome ("failed", "unknown") and steps: <c>x=1</c> reads, <c>x:1,2</c> puts,
-    /// <c>x?1</c> is a condition and <c>x+1</c> is a plain append. Operations separated by "|" are concurrent, and
-    /// those after "&gt;" are called when all earlier ones have returned.
+    /// Builds a history from a script, and checks it. Each operation in the script is an optional outcome ("failed" or
+    /// "unknown"), followed by steps: <c>x=1</c> is a read, <c>x:1,2</c> is a put, <c>x?1</c> is a condition and
+    /// <c>x+1</c> is a plain append. Operations separated by "|" are concurrent. Operations after "&gt;" are called
+    /// when all earlier operations have returned.
     /// </summary>
     private static ListAppendResult Check(string script)
     {

@@ -9,7 +9,7 @@ internal sealed class ListHistories(int seed, int keyCount)
     private readonly Dictionary<string, Value> _outdated = [];
     private int _elements;
 
-    /// <summary>The share of reads that return the previous value of their key.</summary>
+    /// <summary>The percentage of reads that return the previous value of their key.</summary>
     public int StalePercent { get; init; }
 
     /// <summary>Whether the history includes unconditional puts, which replace a list with a new one.</summary>

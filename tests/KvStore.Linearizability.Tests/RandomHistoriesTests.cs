@@ -120,8 +120,9 @@ public sealed class RandomHistoriesTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The reported operation must return at the first time at which the component cannot be linearized, and the
-    /// reported prefix must be linearizable.
+    /// Whether the checker has located the violation correctly. The reported operation must return at the first time at
+    /// which the operations on the violation's keys cannot be linearized. The reported prefix must contain every
+    /// operation on those keys that completed earlier, but not the reported operation.
     /// </summary>
     private static bool IsRightPlace(List<Operation> history, CheckResult result)
     {

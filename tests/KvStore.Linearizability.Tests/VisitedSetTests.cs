@@ -3,8 +3,9 @@ using KvStore.Linearizability.Search;
 namespace KvStore.Linearizability.Tests;
 
 /// <summary>
-/// The visited set stores the linearized operations as a window of 64-bit words. If that window were empty, it would
-/// confuse configurations that have the same state but different linearized operations.
+/// Tests the set of configurations that the checker's search has visited. The set stores each configuration's
+/// linearized operations as a window of 64-bit words. If that window were empty, the set would confuse configurations
+/// that have the same state but different linearized operations.
 /// </summary>
 public sealed class VisitedSetTests
 {

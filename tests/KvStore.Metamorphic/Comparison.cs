@@ -6,14 +6,19 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Metamorphic;
 
-/// <summary>Runs the steps of one seed twice, and stops at the first difference.</summary>
+/// <summary>
+/// Runs the steps of one seed twice, first undisturbed and then with disturbances such as splits and restarts. It stops
+/// at the first result that differs.
+/// </summary>
 internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverage, TextWriter? trace)
 {
     private readonly List<Outcome> _expected = [];
     private string _position = "";
 
-    /// <summary>Returns the failure, or null if the runs agree.</summary>
-    /// <param name="scenario">Null lets the seed choose: every fourth has indexes, and the others are standard.</param>
+    /// <summary>Returns a description of the failure, or null if the runs agree.</summary>
+    /// <param name="scenario">
+    /// The scenario to run. If it is null, every fourth seed runs <c>Indexes</c>, and the others run <c>Standard</c>.
+    /// </param>
     public static async Task<string?> RunAsync(ulong seed, Scenario? scenario, Coverage coverage, TextWriter? trace)
     {
         var comparison =

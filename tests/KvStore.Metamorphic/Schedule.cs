@@ -16,7 +16,7 @@ internal static class Schedule
 
     public static readonly TimeSpan RoundLength = TimeSpan.FromSeconds(170);
 
-    /// <summary>The steps of a round must be finished by this time.</summary>
+    /// <summary>The maximum time that the steps of a round may take. The rest of the round is idle time.</summary>
     public static readonly TimeSpan BusyMax = TimeSpan.FromSeconds(58);
 
     public static readonly TimeSpan ThisRound = TimeSpan.FromSeconds(60);

@@ -1,4 +1,6 @@
 namespace KvStore.Metamorphic;
 
-/// <summary>The runs differ, or a relation that must hold within one run is broken.</summary>
+/// <summary>
+/// Thrown when the undisturbed and the disturbed run differ, or when an invariant is violated within one run.
+/// </summary>
 internal sealed class ViolationException(string message) : Exception(message);

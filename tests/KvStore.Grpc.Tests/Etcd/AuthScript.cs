@@ -11,7 +11,7 @@ internal static class AuthScript
 {
     public const string Password = "pw";
 
-    /// <summary>Each request comes with the user who sends it, or with an empty name.</summary>
+    /// <summary>Returns each request with the name of the user who sends it. An empty name means no user.</summary>
     public static IEnumerable<(string User, IMessage Request)> Requests()
     {
         (string Name, Permission.Types.Type Type, string Key, string End)[] users =

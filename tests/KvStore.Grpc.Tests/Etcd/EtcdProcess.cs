@@ -30,7 +30,8 @@ internal sealed class EtcdProcess : IAsyncDisposable
             $"default={peer}", "--heartbeat-interval", "20", "--election-timeout", "200", "--unsafe-no-fsync",
             .. options,
         ]) { RedirectStandardError = true };
-        // etcd reads its settings from ETCD_ variables, and refuses to run on some architectures without this one.
+        // Clear the environment, because etcd reads settings from ETCD_* variables. etcd refuses to run on ARM64 unless
+        // ETCD_UNSUPPORTED_ARCH is set.
         start.Environment.Clear();
         start.Environment["ETCD_UNSUPPORTED_ARCH"] = "arm64";
         _process = new Process { StartInfo = start };

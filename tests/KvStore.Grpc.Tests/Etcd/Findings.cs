@@ -35,7 +35,10 @@ internal sealed class Findings(int seed)
         _differences.Add($"step {Step}: {request.Descriptor.Name} {Shorten(request)}\n"
             + $"  expected {Shorten(expected)}\n  actual   {Shorten(actual)}");
 
-    /// <summary>Reports the shortest differences, which are the easiest to understand, and the last one.</summary>
+    /// <summary>
+    /// Fails the test if any difference was found. The message shows the shortest differences, which are the easiest to
+    /// understand, and the most recent difference.
+    /// </summary>
     public void AssertNone()
     {
         if (_differences.Count == 0) return;

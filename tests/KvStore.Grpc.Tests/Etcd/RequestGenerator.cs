@@ -13,8 +13,8 @@ namespace KvStore.Grpc.Tests.Etcd;
 internal sealed class RequestGenerator(Random random, StoreFacts facts)
 {
     /// <summary>
-    /// The keys that requests use. There must be at most 12, because etcd's sort keeps equal elements in key order only
-    /// up to that number.
+    /// The keys that requests use. There must be at most 12 keys, because etcd's sort is stable only for up to 12
+    /// elements.
     /// </summary>
     private static readonly ByteString[] Keys =
     [
@@ -54,7 +54,9 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
         };
     }
 
-    /// <summary>Requests of a size that the random ones never reach. They are within etcd's default limits.</summary>
+    /// <summary>
+    /// Returns requests that are larger than any random request, but still within etcd's default limits.
+    /// </summary>
     public static IEnumerable<IMessage> Large()
     {
         var deep = new TxnRequest
@@ -184,7 +186,8 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
             Key = Key(), RangeEnd = OneIn(3) ? End() : ByteString.Empty, Target = (Target)random.Next(5),
             Result = (Compare.Types.CompareResult)random.Next(4),
         };
-        // The operand may belong to another target or be absent, and then counts as zero.
+        // One time in ten, choose the operand regardless of the comparison's target. An operand that is missing or
+        // belongs to another target counts as zero.
         switch (OneIn(10) ? (Target)random.Next(6) : compare.Target)
         {
             case Target.Version: compare.Version = random.Next(-1, 4); break;

@@ -5,8 +5,8 @@ using Filter = KvStore.Etcd.V3.WatchCreateRequest.Types.FilterType;
 namespace KvStore.Grpc.Tests.Etcd;
 
 /// <summary>
-/// Keeps the same watches open on both servers and compares what they deliver. A separate watch on all keys of etcd
-/// tells which event is the last one to wait for, so nothing depends on timing.
+/// Keeps the same watches open on etcd and on KvStore, and compares the events that they deliver. An additional etcd
+/// watch on all keys shows which event each watch must deliver last, so the comparison does not depend on timing.
 /// </summary>
 internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, StoreFacts facts, Findings findings)
     : IDisposable
@@ -15,8 +15,8 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
         _ours = new("KvStore", kvStore);
     private readonly SortedDictionary<long, OpenWatch> _open = [];
 
-    /// <param name="From">The first revision that it reports.</param>
-    /// <param name="Compacted">The compaction revision when it was created.</param>
+    /// <param name="From">The first revision that the watch reports.</param>
+    /// <param name="Compacted">The compaction revision at the time when the watch was created.</param>
     private sealed record OpenWatch(WatchCreateRequest Request, long From, long Compacted);
 
     public IReadOnlyList<long> OpenIds => [.. _open.Keys];
@@ -49,7 +49,10 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
         findings.Compare(request, Outcome.Of(theirs), Outcome.Of(ours));
     }
 
-    /// <summary>Cancels a watch after all of its events. Neither server answers for an unknown id.</summary>
+    /// <summary>
+    /// Receives a watch's pending events, and then cancels the watch on both servers. If the id is unknown, neither
+    /// server responds to the cancellation.
+    /// </summary>
     public async Task CancelAsync(long id)
     {
         var request = new WatchRequest { CancelRequest = new() { WatchId = id } };
@@ -77,7 +80,8 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
     /// </summary>
     public async Task RequestProgressAsync()
     {
-        // etcd 3.6 does not answer without a watch, or while a watch starts in the future.
+        // Skip the request if no watch is open or a watch starts at a future revision, because etcd 3.6 does not
+        // respond in those cases.
         if (_open.Count == 0 || _open.Values.Any(watch => watch.Request.StartRevision > facts.Revision)) return;
         await ReceiveAllEventsAsync();
         await ExchangeAsync(new WatchRequest { ProgressRequest = new() });

@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Grpc.Tests.Interop;
 
 /// <summary>
-/// A peer's process with its own temporary directory. Disposal stops the process and deletes the directory.
+/// Runs a program of another gRPC implementation, and owns a temporary directory for it. Disposal stops the process and
+/// deletes the directory.
 /// </summary>
 internal sealed class PeerProcess : IAsyncDisposable
 {

@@ -2,10 +2,13 @@ using System.Diagnostics;
 
 namespace KvStore.Grpc.Tests.Interop;
 
-/// <summary>Locates the peers, and checks whether they are installed.</summary>
+/// <summary>Locates the other gRPC implementations (the peers), and checks whether they are installed.</summary>
 internal static class Peers
 {
-    /// <summary>Debian's interpreter. The one on the PATH may be another, which lacks Debian's packages.</summary>
+    /// <summary>
+    /// The path of Debian's Python interpreter. The PATH may lead to a different interpreter that lacks Debian's
+    /// packages.
+    /// </summary>
     public const string Python = "/usr/bin/python3";
 
     /// <summary>The source directory of these tests, which contains the scripts.</summary>
@@ -35,7 +38,8 @@ internal static class Peers
         : null);
 
     /// <summary>
-    /// Returns null if the test should run. A required peer that is missing fails in <see cref="Require"/>.
+    /// Returns the reason to skip a test that needs the peer, or null if the test should run. With
+    /// <c>KVSTORE_REQUIRE_INTEROP=1</c>, the test runs even if the peer is missing, and fails in <see cref="Require"/>.
     /// </summary>
     public static string? ReasonToSkip(Peer peer) =>
         Required || Missing(peer) is not { } missing

@@ -1,6 +1,6 @@
 namespace KvStore.Grpc.Tests.Interop;
 
-/// <summary>The messages of kvstore.v1 for Python, generated into a peer's folder.</summary>
+/// <summary>Generates the Python message classes of kvstore.v1 into a given directory.</summary>
 internal static class PythonMessages
 {
     public static async Task<(string Name, string Value)> GenerateAsync(string folder)

@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Grpc.Tests.Server;
 
 /// <summary>
-/// Tests a node's response when a call's deadline expires before the call is proposed. The client here never cancels a
-/// call itself. The server's own tests use a stalled disk to show that a proposed write has an unknown outcome.
+/// Tests a node's response when a call's deadline expires before the write is proposed to Raft. The test client never
+/// cancels a call itself. A deadline that expires after the proposal gives an unknown outcome, which the server's own
+/// tests cover with a stalled disk.
 /// </summary>
 public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
 {
@@ -58,7 +59,8 @@ public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
             await server.StartAsync(CancellationToken.None);
             using var client = new RawClient(alone.Endpoint);
             var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("30S")).Soon();
-            // On a busy machine, gRPC itself would end a call with a short deadline before the node has answered.
+            // The deadline above is long, because on a busy machine gRPC would cancel a call with a short deadline
+            // before the node could respond.
             Assert.True(
                 refused.Error is { Code: ErrorCode.DeadlineExceeded or ErrorCode.Unavailable, OutcomeUnknown: false },
                 $"{refused}");

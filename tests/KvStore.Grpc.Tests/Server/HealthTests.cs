@@ -27,7 +27,8 @@ public sealed class HealthTests
                 NodeId = 2, PeerAddress = second.Options.PeerAddress, ClientAddress = second.Options.ClientAddress,
             },
         ];
-        // A stalled thread must not cost a group its leader between the watch event and the check.
+        // Use long election timeouts, so that a stalled thread cannot make a group lose its leader between the watch
+        // event and the health check.
         foreach (var home in (SingleNode[])[first, second])
             home.Options = home.Options with
             {

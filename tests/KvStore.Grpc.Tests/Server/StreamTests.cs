@@ -56,8 +56,8 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         using var session = new Kv.KvClient(channel).Session();
         await AnsweredAsync(session);
 
-        // The server cancels a unary call whose message never arrives. This call starts after the session has become
-        // idle.
+        // Let the session stay idle until the server has cancelled a later unary call whose message never arrives. The
+        // session must still work afterwards.
         using var client = new RawClient(node.Endpoint);
         var stalled = new StalledContent();
         await Assert.ThrowsAnyAsync<Exception>(async () =>
@@ -73,15 +73,15 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task A_node_that_stops_waits_for_none_of_its_streams()
     {
         var stopping = new SingleNode();
-        // Stopping the server would hang if any stream stayed open.
+        // With an infinite drain timeout, stopping the server hangs if any stream stays open.
         await using var server = new KvStoreServer(stopping.Options, NullLoggerFactory.Instance)
         {
             ClientDrainTimeout = Timeout.InfiniteTimeSpan,
         };
         await server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-        // The client sends pings, because if the last stream ends just after Kestrel has begun to stop, Kestrel notices
-        // that only when the next frame arrives.
+        // Make the client send pings. If the last stream closes just after Kestrel has begun to stop, Kestrel does not
+        // notice until the next frame arrives.
         using var pinging = new SocketsHttpHandler
         {
             KeepAlivePingDelay = TimeSpan.FromSeconds(1), KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,

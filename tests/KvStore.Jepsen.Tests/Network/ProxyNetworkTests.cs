@@ -6,7 +6,7 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Tests.Network;
 
-/// <summary>The two nodes are only listening sockets behind the proxies.</summary>
+/// <summary>Tests the proxies that connect the nodes. Plain listening sockets take the place of two nodes.</summary>
 public sealed class ProxyNetworkTests : IAsyncLifetime
 {
     private static readonly byte[] Ping = [1, 2, 3];
@@ -97,7 +97,8 @@ public sealed class ProxyNetworkTests : IAsyncLifetime
         Assert.NotEqual(_block[0], other[0]);
     }
 
-    // A greeting consists of the length, a checksum that proxies do not verify, the cluster id and the node id.
+    // Builds the first frame of a connection between nodes. It consists of the length, a checksum that the proxies do
+    // not verify, the cluster id and the node id.
     private static byte[] Greeting(byte from)
     {
         byte[] body = [0x0A, 2, 7, 7, 0x10, from, 0x1A, 1, 5];

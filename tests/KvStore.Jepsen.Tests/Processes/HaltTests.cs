@@ -9,8 +9,8 @@ public sealed class HaltTests
     private const int Rounds = 200;
 
     /// <summary>
-    /// A power cut copies the disk right after the halt. A write that the node acknowledged after the copy would be
-    /// reported as lost, although the node is correct.
+    /// A simulated power failure halts the node and copies its disk immediately. If the node still acknowledged a write
+    /// after the copy, the checker would wrongly report that write as lost.
     /// </summary>
     [Fact]
     public async Task A_halted_node_does_nothing_any_more()

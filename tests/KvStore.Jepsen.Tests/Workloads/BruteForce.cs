@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Tests.Workloads;
 internal static class BruteForce
 {
     /// <param name="entries">
-    /// A short history. Failed operations are omitted, and those with an unknown outcome may be omitted.
+    /// A short history. The search ignores failed operations, and may leave out operations with an unknown outcome.
     /// </param>
     /// <param name="start">The initial state.</param>
     /// <param name="step">Returns the state after an operation, or null if its response is impossible.</param>

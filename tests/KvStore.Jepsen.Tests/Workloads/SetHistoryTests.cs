@@ -56,7 +56,7 @@ public sealed class SetHistoryTests : IDisposable
         Assert.True(seen.Count == 2 && seen.Values.All(n => n > 50), string.Join(", ", seen));
     }
 
-    // The state is the elements in order, as digits.
+    // The state is a string with one digit per element of the set, in ascending order.
     private static string? Step(string state, Entry entry)
     {
         if (entry.Op == SetHistory.Add)

@@ -1,7 +1,8 @@
 namespace KvStore.Metamorphic.Clients;
 
 /// <summary>
-/// The keyspaces and keys that the steps use. A unit is a key prefix whose keys always share a range.
+/// The keyspaces and keys that the test's commands use. A unit is a key prefix, such as "a/", whose keys the test never
+/// splits across ranges.
 /// </summary>
 internal static class Keys
 {

@@ -21,8 +21,8 @@ internal sealed class Labels
     public string? Find(string scope, ulong number) => _labels.GetValueOrDefault((scope, number));
 
     /// <summary>
-    /// Discards the labels, because a restore assigns new numbers. The highest numbers are kept, so that the new ones
-    /// can be required to exceed them.
+    /// Discards the labels, because a restore assigns new revisions and ids. The highest number of each scope is kept,
+    /// so that <c>RequireGrowth</c> still checks that the new numbers are higher.
     /// </summary>
     public void Forget() => _labels.Clear();
 

@@ -40,8 +40,8 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
     public bool HasChangedOver { get; private set; }
 
     /// <summary>
-    /// Records that a step has dropped the history of the units in a key interval, so that reads of those units at
-    /// earlier marks may fail.
+    /// Records that a step has dropped the history of a key interval. From then on, a read in that interval at an
+    /// earlier <c>Mark</c> may fail.
     /// </summary>
     public void DropHistory(string keyspace, KvRange keys, int step)
     {

@@ -10,7 +10,8 @@ internal static class HistoryCommands
     public static async Task<string> MarkAsync(Step step)
     {
         var keyspace = step.Keyspace();
-        // Writing each unit twice keeps consecutive marks at least two revisions apart, for any layout of ranges.
+        // Write twice under each key prefix. This keeps consecutive marks at least two revisions apart, for any layout
+        // of ranges.
         foreach (var key in Keys.Units.Concat(Keys.Units).Select(unit => unit + "mark"))
             step.Seen.Written(keyspace.Name, key, (await keyspace.PutAsync(key, (KvBytes)step.Value)).Revision);
         var snapshot = await keyspace.SnapshotAsync();
@@ -30,8 +31,8 @@ internal static class HistoryCommands
     }
 
     /// <summary>
-    /// Reports only whether the revision before a mark is readable, because its content depends on the layout of
-    /// ranges.
+    /// Reads a key at the revision before a recorded point in history. The result says only whether that revision is
+    /// readable, because the key's value at that revision depends on the layout of ranges.
     /// </summary>
     public static async Task<string> ReadBeforeMarkAsync(Step step)
     {
@@ -54,8 +55,8 @@ internal static class HistoryCommands
     }
 
     /// <summary>
-    /// Compacts the history up to a mark. It compacts every unit, because a compaction affects a whole range, and the
-    /// units that share a range differ between the runs.
+    /// Compacts the history up to a recorded point. It compacts every key prefix, because a compaction affects a whole
+    /// range, and the prefixes that share a range differ between the two runs.
     /// </summary>
     public static async Task<string> CompactAsync(Step step)
     {
@@ -73,7 +74,8 @@ internal static class HistoryCommands
             }
             catch (Exception e) when (Step.IsCompacted(e))
             {
-                // The range is already compacted, by the call for another of its units or by a merge or a restore.
+                // The range is already compacted, by the call for another of its key prefixes, by a merge or by a
+                // restore.
                 continue;
             }
         }
@@ -124,7 +126,7 @@ internal static class HistoryCommands
         return step.Seen.Past(hold.Scope.Keyspaces[0], entries);
     }
 
-    /// <summary>Tries to read the revision before a compaction in each unit.</summary>
+    /// <summary>For each key prefix, tries to read at the revision just before the compaction revision.</summary>
     public static async Task<string> ProbeCompactionAsync(Step step, Mark mark)
     {
         List<string> results = [];

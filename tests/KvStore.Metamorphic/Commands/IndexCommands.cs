@@ -7,8 +7,9 @@ using KvStore.Metamorphic.Clients;
 namespace KvStore.Metamorphic.Commands;
 
 /// <summary>
-/// Secondary indexes. Both runs could have the same bug, so results and refusals are also compared with a model. The
-/// documents use the same keys as all other commands, which therefore overwrite, copy, expire and delete them.
+/// The commands for secondary indexes. The two compared runs could have the same bug, so results and refusals are also
+/// compared with a model. The indexed documents use the same keys as all other commands, so those commands also
+/// overwrite, copy, expire and delete documents.
 /// </summary>
 internal static class IndexCommands
 {
@@ -59,7 +60,10 @@ internal static class IndexCommands
         return $"{(await Keyspace(step).UpdateAsync(step.Key(), KvUpdate.JsonMergePatch(patch))).Value}";
     }
 
-    /// <summary>Exchanges the values of two keys, so that each takes a unique value that the other gives up.</summary>
+    /// <summary>
+    /// Swaps the documents of two keys in one transaction, so that each key takes over the other's values in the unique
+    /// indexes.
+    /// </summary>
     public static async Task<string> SwapDocumentsAsync(Step step)
     {
         var keyspace = Keyspace(step);

@@ -12,7 +12,8 @@ internal static class KeyCommands
     }
 
     /// <summary>
-    /// Loads keys of a single unit. Across ranges, a quota could stop the load at different keys in the two runs.
+    /// Bulk-loads keys that share one prefix, and therefore one range. If the keys spanned ranges, a quota could stop
+    /// the load at different keys in the two runs.
     /// </summary>
     public static async Task<string> LoadAsync(Step step)
     {

@@ -12,8 +12,8 @@ internal sealed class Observations(TestClient client, int step)
     public static string List(IEnumerable<string> items) => $"[{string.Join("; ", items)}]";
 
     /// <summary>
-    /// Returns the label of an acknowledged write's revision, after checking that the revision exceeds those of all
-    /// earlier writes to the same unit.
+    /// Returns the label of an acknowledged write's revision. It first checks that the revision is higher than the
+    /// revision of every earlier write under the same key prefix.
     /// </summary>
     public string Written(string keyspace, string key, ulong revision)
     {
@@ -27,8 +27,8 @@ internal sealed class Observations(TestClient client, int step)
         client.Labels.Learn(LeaseScope(keyspace), lease.Value, step);
 
     /// <summary>
-    /// Lists the labels of the given leases, and skips leases without a label. A restore omits leases that have no
-    /// keys.
+    /// Lists the labels of the given leases. Leases without a label are skipped, because a restore omits leases that
+    /// have no keys, so such a lease may exist in only one run.
     /// </summary>
     public string KnownLeases(string keyspace, IEnumerable<KvLeaseId> leases) => List(leases
         .Select(lease => client.Labels.Find(LeaseScope(keyspace), lease.Value)).OfType<string>()
@@ -56,7 +56,7 @@ internal sealed class Observations(TestClient client, int step)
 
     /// <summary>
     /// Describes watch events, grouped by key. Their overall order cannot be compared, because events are ordered only
-    /// within a unit, and keys that expire in the same round may do so in any order.
+    /// within a key prefix, and keys that expire in the same round may do so in any order.
     /// </summary>
     public string Events(string keyspace, List<KvWatchEvent> events)
     {

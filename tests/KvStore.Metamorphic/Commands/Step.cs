@@ -77,7 +77,9 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
 
     public string Key(string? unit = null) => Record($"{unit ?? random.Pick(Keys.Units)}{random.Next(3)}");
 
-    /// <summary>Draws a key interval, which is either one unit or a wider interval that may span ranges.</summary>
+    /// <summary>
+    /// Draws a key interval, which is either one key prefix or a wider interval that may span ranges.
+    /// </summary>
     public KvRange Interval() =>
         Chance(30) ? KvRange.Prefix(Unit()) : new KvRange(OneOf("", Key("a/")), OneOf("", "l"));
 
@@ -95,8 +97,9 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
     }
 
     /// <summary>
-    /// Returns a unit's revision at a mark. The step may then fail with COMPACTED in the disturbed run alone, if a
-    /// merge or a restore has dropped that history. Such a step must change nothing.
+    /// Returns the revision of a key prefix at a recorded point in history. If a merge or a restore has dropped that
+    /// history, the step is allowed to fail with COMPACTED in the disturbed run only. A step that calls this method
+    /// must therefore not write anything.
     /// </summary>
     public ulong RevisionAt(Mark mark, string unit)
     {

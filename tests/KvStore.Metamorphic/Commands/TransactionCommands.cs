@@ -15,12 +15,13 @@ internal static class TransactionCommands
         if (options.TimeToLive is { } timeToLive) put = put.WithTimeToLive(timeToLive);
         var nested = KvOperation.Nested([KvCompare.Exists(second)], [KvOperation.Delete(second, KvPrevious.Returned)],
             [KvOperation.Put(second, step.Value)]);
-        // The reads come first, because a key that is read back in another group shows revision 0.
+        // The reads come before the writes. If a transaction read back its own write outside its coordinator's group,
+        // the key would show revision 0.
         var transaction = keyspace.Transaction().When(KvCompare.Version(read).LessThan(2))
             .Then(KvOperation.Get(KvRange.Prefix(unit ?? step.Unit())), put, nested)
             .Else(KvOperation.Get(read), KvOperation.Delete(KvRange.Prefix(unit ?? step.Unit()), KvPrevious.Returned));
-        // Always allow cross-range keys if the transaction writes one key twice. It could otherwise be invalid for two
-        // reasons, and the two runs might report different ones.
+        // Always call AcrossRanges if the transaction writes one key twice. The transaction could otherwise be invalid
+        // for two reasons, and the two runs might report different errors.
         if (step.OneOf(true, true, true, false) || first == second) transaction = transaction.AcrossRanges();
         var result = await transaction.CommitAsync(new KvWriteOptions { Fence = options.Fence });
         return $"{result.Succeeded} {Describe(step, keyspace.Name, result.Results)}";
@@ -42,8 +43,9 @@ internal static class TransactionCommands
     }
 
     /// <summary>
-    /// Returns the key prefix that all keys of a transaction must share, or null if they may differ. In a keyspace that
-    /// has reached its quota they must share one, because a delete frees space only in its own range.
+    /// Returns the key prefix that all keys of a transaction must share, or null if the keys may have different
+    /// prefixes. In a keyspace that has reached its quota, the keys must share a prefix, because a delete frees space
+    /// only in its own range.
     /// </summary>
     public static string? SharedUnit(Step step, IKvKeyspace keyspace) =>
         step.Client.KeyspacesAtQuota.Contains(keyspace.Name) || step.Chance(25) ? step.Unit() : null;

@@ -76,7 +76,10 @@ internal static class UpdateCommands
             + step.Seen.Current(keyspace.Name, await keyspace.GetAsync(result.Key));
     }
 
-    /// <summary>Draws a counter and the prefix of its numbered keys, in the given unit or in different ones.</summary>
+    /// <summary>
+    /// Draws a counter key and the prefix of the keys that the counter numbers. Both lie under the key prefix
+    /// <paramref name="unit"/>, or under two different prefixes if it is null.
+    /// </summary>
     private static (string Counter, string Prefix) Sequence(Step step, string? unit)
     {
         var (counter, items) = unit is null ? step.OneOf(("a/", "k/"), ("p/", "d/")) : (unit, unit);

@@ -27,8 +27,8 @@ internal static class WatchCommands
         if (step.Mark() is not { } mark) return Step.Skipped;
         var unit = step.Unit();
         var revision = step.RevisionAt(mark, unit);
-        // A watch in the keyspace whose prefixes can span ranges always uses a resume token. A start revision would be
-        // accepted or refused there depending on the age of the client's cluster map.
+        // In the keyspace Keys.ByPrefix, always use a resume token. A prefix can span ranges there, so a start revision
+        // would be accepted or refused depending on the age of the client's cluster map.
         var options = mark.Keyspace != Keys.ByPrefix && step.OneOf("revision", "token") == "revision"
             ? Options(step, fromRevision: revision + 1) : Options(step, token: mark.Token);
         using var watcher = new Watcher(step.Sdk.Keyspace(mark.Keyspace), KvRange.Prefix(unit), options);

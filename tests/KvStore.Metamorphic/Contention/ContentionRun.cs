@@ -6,15 +6,18 @@ using KvStore.Simulation.World;
 namespace KvStore.Metamorphic.Contention;
 
 /// <summary>
-/// Runs concurrent <c>RunAsync</c> calls on a few keys, also during a restart and a range move. Every transaction
-/// increments one sequence key, whose values give the only valid serial order. A model repeats the transactions in that
-/// order.
+/// Runs concurrent transactions on a few keys through the SDK's <c>RunAsync</c>, sometimes during a restart or a range
+/// move. Every transaction increments the same sequence key, so the numbers that the transactions get define the only
+/// valid serial order. A model replays the transactions in that order to check their results.
 /// </summary>
 internal sealed class ContentionRun(ulong seed, TestCluster cluster)
 {
     private const int Callers = 12, CallsPerCaller = 6;
 
-    /// <summary>A reservation must let a transaction finish long before the default limit of 50 attempts.</summary>
+    /// <summary>
+    /// The maximum number of attempts per transaction. After repeated conflicts, the SDK locks a transaction's keys (a
+    /// reservation), which must let the transaction commit long before the default limit of 50 attempts.
+    /// </summary>
     private const int AttemptsMax = 20;
 
     private const string Sequence = "d/sequence";
@@ -73,7 +76,7 @@ internal sealed class ContentionRun(ulong seed, TestCluster cluster)
     }
 
     /// <summary>
-    /// Increments the sequence key with plain increments. Unlike transactions, these do not wait for their turn on a
+    /// Increments the sequence key outside any transaction. Unlike transactions, these increments do not queue for a
     /// contended key.
     /// </summary>
     private async Task WriteAsync(KvClient client)

@@ -35,7 +35,10 @@ internal sealed class BackupAndRestore(TestCluster cluster)
     }
 
     /// <summary>Saves the current state and restores it into a new cluster. Returns the kind of backup.</summary>
-    /// <param name="disturbStandby">Disturbs a standby before its promotion, or is null for a restore.</param>
+    /// <param name="disturbStandby">
+    /// If set, the new cluster starts as a standby, and this function disturbs it before its promotion. If null, the
+    /// backup is restored directly.
+    /// </param>
     public async Task<string> RestoreIntoNewClusterAsync(Func<Task>? disturbStandby)
     {
         if (_log is null)

@@ -64,8 +64,8 @@ internal sealed class Disturber
     public async Task RestoreAsync()
     {
         await FinishHandOffAsync();
-        // A promotion restarts the TTLs of leases. After the first round, that would move their expiry into a later
-        // round than in the undisturbed run.
+        // Use a standby only in the first round. Its promotion restarts the TTLs of leases, so after the first round
+        // the leases would expire in a later round than in the undisturbed run.
         var usesStandby = _logStart is not null && _changeover < Schedule.StepsPerRound
             && _client.Cluster.OldVersion is null;
         var source = await _backup.RestoreIntoNewClusterAsync(usesStandby ? DisturbStandbyAsync : null);
@@ -97,7 +97,7 @@ internal sealed class Disturber
         await _client.Time.SettleAsync();
         if (_random.Chance(40))
         {
-            // A hand-off takes about a millisecond, so the crash hits it at a random stage.
+            // Start a range hand-off, which takes about a millisecond, and crash at a random stage of it.
             BeginHandOff();
             await _client.Time.PassAsync(_random.Next(1500) / 1e6);
         }

@@ -3,10 +3,10 @@ using Grpc.Core;
 namespace KvStore.Metamorphic.Stack;
 
 /// <summary>
-/// Replaces HTTP/2 between a client and a <see cref="NodeServer"/>. It drops gRPC deadlines, because they are in real
-/// time, so the server applies its default limit in virtual time.
+/// An in-memory channel that replaces HTTP/2 between a client and a <see cref="NodeServer"/>. It does not forward gRPC
+/// deadlines, because they are in real time. The server instead applies its default time limit, in virtual time.
 /// </summary>
-/// <param name="server">Returns null while the node is down.</param>
+/// <param name="server">Returns the node's current server, or null while the node is down.</param>
 internal sealed class MemoryChannel(Func<NodeServer?> server) : ChannelBase("memory")
 {
     public override CallInvoker CreateCallInvoker() => new Invoker(server);

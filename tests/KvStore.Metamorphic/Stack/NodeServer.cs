@@ -14,7 +14,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Metamorphic.Stack;
 
-/// <summary>The real services of a node's client port. Their messages are bytes, as on the wire.</summary>
+/// <summary>
+/// Hosts the real gRPC services of a node's client port in process. Requests and responses are passed as serialized
+/// bytes, as on the wire.
+/// </summary>
 internal sealed class NodeServer : ServiceBinderBase, IDisposable
 {
     private readonly NestedCalls _handlers = new();

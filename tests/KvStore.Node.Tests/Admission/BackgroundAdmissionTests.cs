@@ -144,7 +144,10 @@ public sealed class BackgroundAdmissionTests
     private double Run(double seconds, TimeSpan latency, bool hasBackgroundWork = true) =>
         Run(seconds, _ => latency, hasBackgroundWork);
 
-    /// <summary>Like the other overload, but the latency depends on the task's current mebibytes per second.</summary>
+    /// <summary>
+    /// Like the other overload, but computes the write latency from the background task's current throughput in
+    /// mebibytes per second.
+    /// </summary>
     private double Run(double seconds, Func<double, TimeSpan> latency, bool hasBackgroundWork = true)
     {
         var (bytes, recent) = (0L, 0.0);

@@ -93,7 +93,7 @@ public sealed class BackgroundRateLimitTests : IDisposable
         Assert.InRange((World.Clock.Now - began).TotalSeconds, 3.5, 12);
     }
 
-    /// <summary>Writes 2 MiB to one range, and sets the limit.</summary>
+    /// <summary>Writes 2 MiB to one range, and then sets the background rate limit on every node.</summary>
     private void Fill(long bytesPerSecond)
     {
         for (var i = 0; i < Keys; i++) World.Put($"a{i}", Value);

@@ -156,7 +156,8 @@ public sealed class BalancerTests
     private static string Summary(VirtualCluster world) => Latest(world)?.Plan.Summary ?? "no plan";
 
     /// <summary>
-    /// Writes the keys that lie in the first key's range. A batch that a range move rejects is not retried.
+    /// Writes the keys that lie in the same range as the first key, and skips the others. If the batch is rejected
+    /// because the range has moved, it is not retried.
     /// </summary>
     private static void Write(VirtualCluster world, IEnumerable<string> keys)
     {

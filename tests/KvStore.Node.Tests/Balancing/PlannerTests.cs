@@ -29,7 +29,8 @@ public sealed class PlannerTests
         Assert.True(cluster.RunUntilQuiet(Quiet, Limit));
 
         Assert.InRange(cluster.LastMoveAt - default(MonotonicTime), TimeSpan.Zero, TimeSpan.FromMinutes(3));
-        // With four or five nodes, a zone of one node must hold a replica of every group.
+        // Four or five nodes cannot be balanced evenly, because a node that is alone in its zone must hold a replica of
+        // every group.
         Assert.InRange(cluster.NodeImbalance, 1, nodes == 4 ? 1.34 : nodes == 5 ? 1.67 : 1.15);
         Assert.All(cluster.Groups, group => Assert.True(cluster.BytesOf(group.Id) > 0));
         Assert.InRange(cluster.Copied.HandOffs / 3 / cluster.Data.TotalBytes, 0.5, 1.05);

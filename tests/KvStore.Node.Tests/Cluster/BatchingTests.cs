@@ -15,7 +15,10 @@ public sealed class BatchingTests : IDisposable
     private readonly MovingCluster _cluster = new(seed: 1);
     private readonly CountingBuffer _responses = new();
 
-    /// <summary>The first node leads all groups. The last key has its own range, in the first key's group.</summary>
+    /// <summary>
+    /// Makes the first node the leader of all groups. The key "vv" is split off into its own range, which moves into
+    /// the group of the key "b".
+    /// </summary>
     public BatchingTests()
     {
         _cluster.End(_cluster.Begin("v", splitKey: "vv", _cluster.RangeOf("b").Group));

@@ -102,7 +102,8 @@ public class BootstrapSettingsCheckTests
     public void A_directory_of_another_node_or_cluster_is_refused()
     {
         using var cluster = new VirtualCluster(6);
-        // This keeps the cluster at version 1, in which the set of nodes cannot change.
+        // Make the nodes look like the first release. This keeps the cluster at version 1, in which the set of nodes
+        // cannot change.
         cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
         foreach (var each in cluster.Nodes) each.Start();
         cluster.WaitUntilReady();
@@ -184,8 +185,8 @@ public class BootstrapSettingsCheckTests
     }
 
     /// <summary>
-    /// The server's configuration allows a heartbeat interval of 1 ms. That is shorter than the time for which a leader
-    /// delays a new commit index in order to send it together with the next entry.
+    /// A leader briefly delays a new commit index, in order to send it with the next entry. The shortest heartbeat
+    /// interval that the configuration allows, 1 ms, is shorter than that delay.
     /// </summary>
     [Fact]
     public void The_shortest_heartbeat_interval_that_can_be_set_works()

@@ -207,7 +207,7 @@ public class CheckpointTests
                 begun.Add(chunk.StreamId);
         };
         follower.Start();
-        // Each chunk takes seconds: the whole snapshot takes minutes.
+        // Let snapshot chunks through only once every 7 seconds, so that the whole snapshot takes minutes.
         var last = cluster.Clock.Now;
         cluster.Network.Filter = (_, to, frame) =>
         {
@@ -239,8 +239,8 @@ public class CheckpointTests
     {
         using var cluster = new VirtualCluster(9)
         {
-            // Neither the log nor the history reaches back to the start of the snapshot stream. The write-ahead log has
-            // room for the entries that the follower needs after the stream.
+            // Keep so little Raft log and MVCC history that neither reaches back to the start of the snapshot stream.
+            // The write-ahead log still has room for the entries that the follower needs after the stream.
             Configure = static options => options with
             {
                 CheckpointLogBytes = 8 << 10, FollowerLagBytesMax = 32 << 10, HistoryRevisionsKept = 20,
@@ -337,8 +337,9 @@ public class CheckpointTests
     }
 
     /// <summary>
-    /// Reports two completed checkpoints for each applied entry, within the worker iteration that applied it. One would
-    /// not release the entry, because a replica retains its log from the second newest checkpoint on.
+    /// Reports two completed checkpoints for each applied entry, within the worker iteration that applied the entry. A
+    /// single checkpoint would not release the entry, because a replica retains its log from the second newest
+    /// checkpoint on.
     /// </summary>
     private sealed class CheckpointsAtOnce : IReplicaObserver
     {

@@ -37,7 +37,7 @@ public sealed class CorruptIndexPageTests : IDisposable
         Fill();
         CorruptPages(Group);
 
-        // Either a put or the sweep that follows it meets a page that is not cached.
+        // Write until a put, or the log garbage collection that follows it, reads a corrupt page that is not cached.
         var range = _cluster.RangeOf(KeyOf(0));
         for (var key = 0; key < Keys && Machine.Node.Failure is null; key++)
         {

@@ -6,7 +6,10 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>One record in the leader's store is corrupt, and a reader of all records finds it.</summary>
+/// <summary>
+/// Tests what happens when one record in the leader's store is corrupt, and an operation such as a replica copy or a
+/// range move reads that record.
+/// </summary>
 public sealed class CorruptRecordTests : IDisposable
 {
     private const string Key = "apple", Value = "the record that rots";

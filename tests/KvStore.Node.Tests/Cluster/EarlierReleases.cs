@@ -14,7 +14,7 @@ internal static class EarlierReleases
         return true;
     }
 
-    /// <summary>Simulates nodes of release 0.4.0, which needs a snapshot's state in one chunk.</summary>
+    /// <summary>Simulates nodes of release 0.4.0, which cannot receive a snapshot's state in several chunks.</summary>
     public static bool TakeNoStatePieces(NodeId from, NodeId to, PeerFrame frame)
     {
         foreach (var message in frame.Messages) message.TakesStatePieces = false;

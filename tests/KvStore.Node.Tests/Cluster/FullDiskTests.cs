@@ -139,7 +139,9 @@ public class FullDiskTests
         Assert.Equal(NodeErrorCode.ResourceExhausted, refused.Code);
     }
 
-    /// <summary>The node cannot catch up, but the entries that it has are committed, so it serves them.</summary>
+    /// <summary>
+    /// The node cannot catch up, but it still applies the committed entries in its log, and so learns the cluster map.
+    /// </summary>
     [Fact]
     public void A_node_that_comes_back_behind_with_a_full_disk_knows_the_cluster_map_and_says_what_it_waits_for()
     {

@@ -109,8 +109,8 @@ public class JoinTests
     }
 
     /// <summary>
-    /// A node that missed the replacement of a peer must accept the new peer, because that peer may be the only node
-    /// that can send it the cluster map that records the replacement.
+    /// A node that was down while a peer was replaced must accept the new peer. The replacement is recorded in the
+    /// cluster map, and the new peer may be the only node that can send that map.
     /// </summary>
     [Fact]
     public void A_node_that_was_away_takes_who_has_got_a_place_meanwhile_and_never_the_earlier_directory()

@@ -169,7 +169,8 @@ public class LeaseTests
         cluster.WaitUntilReady();
         foreach (var group in new[] { Owner, Other }) cluster.WaitUntilConverged(group);
         Assert.All(new[] { Owner, Other }, group => Assert.True(cluster.StatusOf(behind, group).First.Value > 10));
-        // Once this node is the leader, expiry depends on the state that it received in the snapshot.
+        // Make the restarted node the leader, so that expiry depends on the lease state that it received in the
+        // snapshot.
         cluster.RunUntil(
             () => cluster.WaitForLeaderOf(Owner).Node.TransferLeadership(Owner, behind.Id) || behind.Node.Leads(Owner),
             TimeSpan.FromSeconds(5));

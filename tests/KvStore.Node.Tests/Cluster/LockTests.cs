@@ -11,7 +11,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Locks on a virtual cluster whose keys lie in another group than the lock.</summary>
+/// <summary>Tests locks on a simulated cluster, including locks that protect keys in another Raft group.</summary>
 public sealed class LockTests : IDisposable
 {
     private const string Lock = "reports";

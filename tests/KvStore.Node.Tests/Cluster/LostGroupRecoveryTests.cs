@@ -30,7 +30,10 @@ public sealed class LostGroupRecoveryTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    /// <summary>The group has had a range and a membership change, which its new replica must not inherit.</summary>
+    /// <summary>
+    /// Before the group is lost, it holds a range for a while and changes its membership. The replica that the recovery
+    /// creates must inherit neither.
+    /// </summary>
     [Theory, InlineData(0), InlineData(3), InlineData(10), InlineData(30)]
     public void A_group_without_ranges_starts_again_empty(int millisecondsUntilCrash)
     {
@@ -53,7 +56,7 @@ public sealed class LostGroupRecoveryTests : IDisposable
             survivor.Start();
             World.RunFor(TimeSpan.FromSeconds(3));
         }
-        // The first call may only create the replica, and the second one takes over.
+        // Call TakeOverAsync up to twice, because the first call may only create the replica.
         for (var call = 0; call < 2 && World.LeaderOf(_group) is null; call++)
         {
             var takeOver = survivor.Node.TakeOverAsync(_group, mark);
@@ -176,7 +179,7 @@ public sealed class LostGroupRecoveryTests : IDisposable
 
     private void Abandon(VirtualNode survivor, QuorumRecovery mark)
     {
-        // The first call may only create the replica, and the second one takes over.
+        // Call TakeOverAsync up to twice, because the first call may only create the replica.
         for (var call = 0; call < 2 && World.LeaderOf(_group) is null; call++)
         {
             _ = survivor.Node.TakeOverAsync(_group, mark, "default");

@@ -3,7 +3,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Long maintenance of one group does not keep the others from their checkpoints.</summary>
+/// <summary>Long-running maintenance of one group's store does not block the checkpoints of other groups.</summary>
 public sealed class MaintenanceTests : IDisposable
 {
     private const long WalBytes = 1 << 20, ReserveBytes = 16 << 20;

@@ -167,7 +167,10 @@ public class MemberTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
-    /// <summary>The cluster map never recorded the new member, and a restart discards the pending move.</summary>
+    /// <summary>
+    /// A move adds a replica to the Raft group, but the cluster map never records that replica. The move is then
+    /// cancelled and the nodes restart, so no node knows where the new replica is.
+    /// </summary>
     [Fact]
     public void A_member_whose_node_nobody_knows_any_more_goes()
     {
@@ -196,8 +199,8 @@ public class MemberTests
     }
 
     /// <summary>
-    /// If the replica crashed with a snapshot but no stored term, the restarted node would conclude that the replica
-    /// had lost its record of votes.
+    /// If a new replica crashed after installing a snapshot but before storing a Raft term, the restarted node would
+    /// conclude that the replica had lost its record of votes.
     /// </summary>
     [Fact]
     public void A_new_replica_installs_no_snapshot_before_it_has_stored_a_term()
@@ -242,7 +245,10 @@ public class MemberTests
         Assert.False(target.Disk.DirectoryExists($"/data/{target.Id}/groups/{Group}"));
     }
 
-    /// <summary>The replica's snapshot predates the entry that added the replica, and it receives no entries.</summary>
+    /// <summary>
+    /// The new replica never learns that it is a member: its snapshot is older than the log entry that added it, and
+    /// the test withholds all later entries from it.
+    /// </summary>
     [Fact]
     public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
     {

@@ -64,8 +64,8 @@ public sealed class NewGroupTests
     }
 
     /// <summary>
-    /// The node must learn of its rollback from the meta group alone, as it would have to if the new group's leader
-    /// were down.
+    /// The node must detect the rollback of its data directory from the meta group alone, because the new group's
+    /// leader could be down.
     /// </summary>
     [Fact]
     public void A_directory_that_is_rolled_back_to_before_the_group_never_runs_its_first_replica_again()

@@ -136,7 +136,8 @@ public class ReadTests
         var range = cluster.RangeOf("apple");
         var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(range.Group));
         var bound = TimeSpan.FromSeconds(1);
-        // The initial confirmation is now too old. This read needs a round trip, and the following reads do not.
+        // Wait until the follower's last confirmation from the leader is older than the staleness bound. The next read
+        // then needs a round trip to the leader, and the read after it does not.
         cluster.RunFor(bound + bound);
         Assert.Equal("red", cluster.Get("apple", ReadConsistency.Bounded, follower, bound));
         var query =

@@ -43,7 +43,10 @@ public class ReseedTests
         WaitUntilWhole(cluster, without: old);
     }
 
-    /// <summary>Without its cluster map, the node cannot look up which replica a corrupt directory held.</summary>
+    /// <summary>
+    /// With <c>losesMap</c>, the node's copy of the cluster map is corrupt too, so the node cannot look up which
+    /// replica the corrupt directory held.
+    /// </summary>
     [Theory, InlineData(false), InlineData(true)]
     public void A_damaged_replica_that_was_moved_away_meanwhile_goes(bool losesMap)
     {

@@ -39,7 +39,10 @@ public class SnapshotReadTests
         Assert.Equal(0, locks);
     }
 
-    /// <summary>With slow links, the first locks expire before the last one is taken.</summary>
+    /// <summary>
+    /// Under constant writes, a snapshot locks its keys in each group. With slow links, the first of these locks expire
+    /// before the last lock is acquired.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(40)]

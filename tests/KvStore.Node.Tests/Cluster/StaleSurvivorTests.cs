@@ -7,7 +7,10 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
-/// <summary>Recovery of a data group on five nodes, whose survivor has missed a change of the cluster.</summary>
+/// <summary>
+/// Tests recovery from quorum loss in a five-node cluster, when the only surviving replica of a data group has missed a
+/// change to the cluster.
+/// </summary>
 public sealed class StaleSurvivorTests
 {
     private static readonly GroupId Group = new(1);

@@ -7,8 +7,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Tests.Cluster;
 
 /// <summary>
-/// A node that cannot serve a request fails it after the time of two elections, regardless of the deadline, and reports
-/// that the request had no effect.
+/// A node that cannot serve a request fails it after about two election timeouts, regardless of the request's deadline,
+/// and reports that the request had no effect.
 /// </summary>
 public sealed class TimeLimitTests : IDisposable
 {

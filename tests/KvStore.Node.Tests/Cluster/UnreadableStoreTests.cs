@@ -123,8 +123,8 @@ public class UnreadableStoreTests
     }
 
     /// <summary>
-    /// The stopped replica never applies its log again, so that log must not make the writes of other groups fill the
-    /// disk.
+    /// A stopped replica never applies its log entries. If the node retained its write-ahead log for them, the writes
+    /// of other groups would fill the disk.
     /// </summary>
     [Fact]
     public void The_log_of_a_stopped_replica_does_not_keep_the_nodes_log_above_its_limit()
@@ -164,7 +164,8 @@ public class UnreadableStoreTests
         public bool FailsWhileReclaiming { get; init; }
         public bool FailsToOpen { get; init; }
         /// <summary>
-        /// A substring of the directory name of the unreadable store. All copies of this object share the array.
+        /// Holds one element: a substring of the directory name of the unreadable store, or null. It is an array so
+        /// that all copies of this record share the value.
         /// </summary>
         public string?[] Broken { get; } = [null];
 
@@ -176,7 +177,7 @@ public class UnreadableStoreTests
     {
         private bool IsBroken => stores.Broken[0] is { } broken && directory.Contains(broken, StringComparison.Ordinal);
 
-        /// <summary>A broken store reports a log that is large enough to trigger a sweep.</summary>
+        /// <summary>A broken store reports a log that is large enough to trigger garbage collection.</summary>
         public override long LogBytes => IsBroken ? 1L << 40 : base.LogBytes;
 
         public override void ScanRecovered(RecordScan onRecord)

@@ -12,7 +12,7 @@ public sealed class KeyExpiryTests
 {
     private const string Key = "a/key";
 
-    /// <summary>Covers a tick, a commit and the notification of followers.</summary>
+    /// <summary>The time allowed for a tick, a commit and the notification of followers.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(150);
 
     private static readonly TimeSpan ElectionTimeoutMax = TimeSpan.FromSeconds(1);

@@ -5,7 +5,10 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.HandOffs;
 
-/// <summary>Every key has one owner after a hand-off, whichever leader dies and whatever a recovery loses.</summary>
+/// <summary>
+/// After a hand-off of keys between groups, every key belongs to exactly one group. This holds even if a leader dies
+/// during the hand-off, or a recovery from quorum loss discards log entries.
+/// </summary>
 public sealed class HandOffFailureTests
 {
     public static TheoryData<string, int> Steps()

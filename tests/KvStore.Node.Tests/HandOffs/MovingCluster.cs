@@ -81,7 +81,10 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
         }
     }
 
-    /// <summary>Begins a hand-off, and blocks it after its Close step. The first node leads the source group.</summary>
+    /// <summary>
+    /// Begins a hand-off, and stalls it between its Close and Seal steps by dropping the Seal command. The first node
+    /// leads the source group.
+    /// </summary>
     public HandOff BeginAndClose(string key, string splitKey = "")
     {
         Lead(OtherGroup(key), 1);
@@ -117,7 +120,9 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
             new GetQuery(RouteOf(range), Encoding.UTF8.GetBytes(key), consistency, Enough, null),
             CancellationToken.None).AsTask();
 
-    /// <summary>Asserts that the groups of every node own exactly the ranges that the map gives them.</summary>
+    /// <summary>
+    /// Asserts that on every running node, each group owns exactly the ranges that the cluster map assigns to it.
+    /// </summary>
     public void AssertOneOwner()
     {
         World.RunUntil(() => World.Up.All(node => Owned(node).SequenceEqual(Listed(node))), Enough,

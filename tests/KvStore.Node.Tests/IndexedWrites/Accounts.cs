@@ -5,7 +5,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.IndexedWrites;
 
-/// <summary>Records under "acct/" with a unique address and an array of tags.</summary>
+/// <summary>
+/// Test records under "acct/", and their indexes: a unique index on the email address, and an index on an array of
+/// tags.
+/// </summary>
 internal static class Accounts
 {
     public static IndexDefinition ByEmail => Index("email", new IndexField { Pointer = "/email", Lowercase = true });

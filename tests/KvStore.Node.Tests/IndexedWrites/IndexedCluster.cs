@@ -17,7 +17,10 @@ namespace KvStore.Node.Tests.IndexedWrites;
 internal sealed class IndexedCluster : MovingCluster
 {
     /// <param name="seed">The seed of the cluster.</param>
-    /// <param name="isApart">Whether the addresses from "m" on and all tags lie in other groups.</param>
+    /// <param name="isApart">
+    /// Whether to move index entries out of the records' group. The entries for email addresses from "m" on move to a
+    /// second group, and all entries for tags move to a third.
+    /// </param>
     public IndexedCluster(ulong seed, bool isApart) : base(seed)
     {
         (Email, Tag) = (Create(Accounts.ByEmail), Create(Accounts.ByTag));
@@ -51,7 +54,10 @@ internal sealed class IndexedCluster : MovingCluster
 
     public CommandResult Send(Command command) => SendAll(command)[0];
 
-    /// <summary>Moves the first range of an index, or its part from a key on.</summary>
+    /// <summary>
+    /// Moves the first range of an index to the target group. If <paramref name="from"/> is not empty, only the entries
+    /// from that key on move.
+    /// </summary>
     public void Move(KeyspaceId index, GroupId target, byte[] from)
     {
         World.RunUntil(() => World.Map.FindIndex(index) is not null, Enough);
@@ -76,7 +82,10 @@ internal sealed class IndexedCluster : MovingCluster
         return true;
     };
 
-    /// <summary>Asserts that both indexes have exactly the entries of the records, and returns the addresses.</summary>
+    /// <summary>
+    /// Asserts that both indexes contain exactly the entries that the records require. Returns the entries of the email
+    /// index as text.
+    /// </summary>
     public string AssertExact()
     {
         World.RunUntil(() => World.Map.Groups.All(group => Machine(group.Id).Parts.Open is null), Enough);

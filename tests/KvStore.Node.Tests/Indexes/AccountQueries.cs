@@ -10,7 +10,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.Indexes;
 
-/// <summary>The calls on indexes of the records under "acct/", made through a cluster's last running node.</summary>
+/// <summary>
+/// Extension methods that call the index API for the records under "acct/". The calls go through the cluster's last
+/// running node.
+/// </summary>
 internal static class AccountQueries
 {
     public static IndexName Named(string name) => new(KeyspaceId.Default, Bytes("acct/"), name);
@@ -50,8 +53,8 @@ internal static class AccountQueries
             value is null ? Delete($"acct/{key}") : Put($"acct/{key}", value))).Status);
 
     /// <summary>
-    /// Commits a transaction that has only the conditions returned with a query result, and returns whether they still
-    /// hold.
+    /// Returns whether a query result is still valid. It commits a transaction that consists only of the conditions
+    /// that came with the result.
     /// </summary>
     public static bool Holds(this MovingCluster cluster, IndexPage result)
     {

@@ -38,7 +38,8 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         World.Up.Select(node => node.Node.Map).MaxBy(map => map?.Revision)!.Resolve(Id, Encoding.UTF8.GetBytes(key))!;
 
     /// <summary>
-    /// Starts to hand off the keys from <paramref name="key"/> on to another group. An empty key selects all keys.
+    /// Starts to move <paramref name="key"/> and all later keys of its range to another group. An empty key moves the
+    /// keyspace's whole first range.
     /// </summary>
     public HandOff BeginHandOff(string key) => Begin(key, splitKey: key);
 
@@ -52,7 +53,9 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         return World.Run(batch.Done)[0];
     }
 
-    /// <summary>Writes a key with a value that makes their combined size <paramref name="bytes"/>.</summary>
+    /// <summary>
+    /// Writes a key, with a value whose length makes the key and the value total <paramref name="bytes"/> bytes.
+    /// </summary>
     public CommandStatus Put(string key, int bytes) =>
         Send(key, VirtualBatch.Put(key, new string('v', bytes - key.Length))).Status;
 
@@ -68,7 +71,10 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
         return World.Run(done.Task);
     }
 
-    /// <summary>Records the drop in the map, like a caller that is killed immediately afterwards.</summary>
+    /// <summary>
+    /// Records in the cluster map that the keyspace is being dropped, and does nothing more. This simulates a caller
+    /// that is killed right after that step.
+    /// </summary>
     public void BeginDrop()
     {
         var drop = new KeyspaceDrop { KeyspaceId = Id.Value, UnixTimeMs = World.WallClock.ToUnixTimeMilliseconds() };

@@ -56,7 +56,8 @@ public sealed class KeyspaceTests
         Assert.Equal(CommandStatus.InvalidArgument,
             cluster.Call(old.Group, KeyspaceProposals.CreateRange(map, old with { Id = new(99) })).Status);
         Assert.NotEqual(old.Keyspace, cluster.Create().Id);
-        // Recreate the keyspace until it is placed in the old group, because no other group knows the session.
+        // Recreate the keyspace until it lands in the same group as the dropped keyspace, because only that group knows
+        // the client session.
         while (cluster.RangeOf("n").Group != old.Group)
         {
             cluster.BeginDrop();

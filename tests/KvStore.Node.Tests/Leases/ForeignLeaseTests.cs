@@ -7,8 +7,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Tests.Leases;
 
 /// <summary>
-/// The protocol between a lease's owner (group 2) and a group whose keys are attached to it (group 1), command by
-/// command.
+/// Tests, command by command, the protocol for attaching keys to a lease of another group. Group 2 owns the lease, and
+/// group 1 stores the keys.
 /// </summary>
 public sealed class ForeignLeaseTests : IDisposable
 {
@@ -83,8 +83,8 @@ public sealed class ForeignLeaseTests : IDisposable
         Register(lease);
         _owner.Time = 10 * Second;
         Advance(_owner);
-        // The group learns of the expiry before the confirmation arrives, and announces the lease again for another
-        // caller.
+        // Group 1 learns that the lease has expired before ConfirmLease arrives. It then announces the lease again for
+        // another caller, and must still reject the old ticket.
         EndHere(lease);
         Release(lease);
         Assert.False(Confirm(lease, ticket).Flag);

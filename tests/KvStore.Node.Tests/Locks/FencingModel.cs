@@ -8,7 +8,8 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.Node.Tests.Locks;
 
 /// <summary>
-/// Models a lock's home group and two other groups, and their expected behaviour. Each group is a table with its own
+/// Runs the real lock tables of three groups, and compares them with a simple model. The lock's home group is
+/// represented by a <c>LockTable</c>, and each of the two other groups by a <c>FenceTable</c>. Each group has its own
 /// log index, and messages between groups remain deliverable indefinitely.
 /// </summary>
 internal sealed class FencingModel

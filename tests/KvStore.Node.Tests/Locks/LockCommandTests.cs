@@ -19,7 +19,7 @@ public sealed class LockCommandTests : IDisposable
 
     public void Dispose() => _group.Dispose();
 
-    /// <summary>Makes the group the home of all locks.</summary>
+    /// <summary>Gives the group the range that stores all locks, which makes it their home group.</summary>
     private void MakeHome() =>
         Assert.Equal(CommandStatus.Ok,
             _group.Apply(GroupHarness.CreateRange(range: 9, start: "", end: "", keyspace: 3)).Single().Status);

@@ -66,8 +66,8 @@ public sealed class CatchUpMemoryTests
         var range = world.RangeOf("a");
         var (follower, group) = Leave(world, () =>
         {
-            // The index is too large only because the keys are long, which the follower cannot tell from the snapshot's
-            // state.
+            // The index of expiry deadlines exceeds the follower's free memory only because the keys are 3,000 bytes
+            // long. The follower cannot predict that from the state at the start of the snapshot.
             foreach (var puts in Enumerable.Range(0, 1000).Select(ExpiringPut).Chunk(100))
                 world.Run(world.Propose(world.WaitForLeaderOf(range.Group), range, puts));
         });
@@ -94,7 +94,9 @@ public sealed class CatchUpMemoryTests
         for (var i = 0; i < count; i++) world.PutUntilAcknowledged($"a{i}", Mebibyte);
     }
 
-    /// <summary>Stops a follower during the writes, and then starts it with the smallest limit.</summary>
+    /// <summary>
+    /// Stops a follower, runs <paramref name="write"/>, and restarts the follower with the smallest memory limit.
+    /// </summary>
     private static (VirtualNode Follower, GroupId Group) Leave(VirtualCluster world, Action write)
     {
         var group = world.RangeOf("a").Group;

@@ -4,7 +4,10 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Memory;
 
-/// <summary>A range of 1,500 keys at the normal memory level, whose leader has room to delete 1,000 of them.</summary>
+/// <summary>
+/// Tests deletions in a range of 1,500 keys. The leader is not under memory pressure, but has only enough free memory
+/// to delete 1,000 keys at once.
+/// </summary>
 public sealed class DeletionAdmissionTests : IDisposable
 {
     private readonly VirtualCluster _world = VirtualCluster.Started(7);

@@ -3,12 +3,14 @@ using KvStore.Storage.Engine.Caching;
 
 namespace KvStore.Node.Tests.Memory;
 
-/// <summary>A process whose live data and garbage a test sets, as fractions of its limit.</summary>
+/// <summary>
+/// A fake memory gauge. A test sets the amounts of live data and garbage, as fractions of the memory limit.
+/// </summary>
 internal sealed class DrivenGauge : IMemoryGauge
 {
     public double Live { get; set; }
     public double Garbage { get; set; }
-    /// <summary>A cache whose memory is part of the process.</summary>
+    /// <summary>A record cache whose size is added to the reported resident memory.</summary>
     public RecordCache? Cache { get; set; }
     public double OtherPrograms { get; set; }
     public int Collections { get; private set; }

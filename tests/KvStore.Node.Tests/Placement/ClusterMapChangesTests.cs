@@ -129,7 +129,8 @@ public class ClusterMapChangesTests
     }
 
     /// <summary>
-    /// The reserved replica id is not reused. A leader with an older map may still carry out the cancelled move.
+    /// The replica id that a cancelled move had reserved is not reused, because a leader with an older cluster map may
+    /// still carry out that move.
     /// </summary>
     [Fact]
     public void A_move_is_taken_back_and_what_came_of_it_is_known()
@@ -140,7 +141,8 @@ public class ClusterMapChangesTests
         Assert.Equal(10ul, ClusterMapChanges.Apply(back, Move(from: 1, to: 4)).Number);
         Assert.Null(ClusterMapChanges.Apply(back, TakeBack(replica: 9)).Map);
 
-        // A new pending move would keep replica 1, but an earlier leader has already replaced it with replica 9.
+        // Request another move, which would keep replica 1. Then report that an earlier leader has carried out the
+        // cancelled move after all, and replaced replica 1 with replica 9.
         var again = Changed(back, Move(from: 2, to: 4));
         var late = Copy(index: 10, voters: [2, 3, 9]);
         late.CopyReplicas.VoterNodes.Add([2, 3, 4]);

@@ -122,7 +122,7 @@ def gzip_request():
 
 @check
 def deadline_of_a_call_and_of_a_stream():
-    # A timeout of 0 is rounded up to one millisecond, which can be enough for a put to complete.
+    # Use a negative timeout, because 0 is rounded up to one millisecond, which can be enough for a put to complete.
     expect(CODE.DEADLINE_EXCEEDED, lambda: put(kv_pb2.PutRequest(key=b"late", value=b"1"), timeout=-1))
     responses, done = watching(b"quiet", timeout=0.2)
     expect(CODE.DEADLINE_EXCEEDED, lambda: list(responses))
