@@ -162,8 +162,8 @@ public sealed class TelemetryTests : IClassFixture<SingleNode>, IDisposable
     private string Parent(ActivitySpanId span) => $"00-{_trace}-{span}-01";
 
     /// <summary>
-    /// Waits for the span whose parent is the caller's span, because it may end after the caller has received the
-    /// response.
+    /// Returns the server's span, whose parent is <paramref name="caller"/>. The method waits for that span, because
+    /// the span may end after the client has received the response.
     /// </summary>
     private async Task<Activity> SpanOfAsync(ActivitySpanId caller)
     {

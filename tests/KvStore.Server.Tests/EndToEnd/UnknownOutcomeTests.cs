@@ -41,8 +41,8 @@ public sealed class UnknownOutcomeTests : IAsyncLifetime
         Assert.Equal("0", (await CallAsync("Put", put, "60S")).Status);
         _disk.Stall();
         var (status, error) = await CallAsync("Put", put, "1S");
-        // If the machine stalls, the deadline can pass before the write is proposed, and then no sync is blocked. The
-        // leader may also have stepped down first because of its stalled disk.
+        // The outcome must be unknown exactly when the write is blocked in a disk sync. On a busy machine the write may
+        // never reach the disk, because its deadline passes or the leader steps down before it is proposed.
         Assert.Equal(_disk.HoldsUp, error!.OutcomeUnknown);
         if (error.Code != ErrorCode.Unavailable)
             Assert.Equal((DeadlineExceeded, ErrorCode.DeadlineExceeded), (status, error.Code));

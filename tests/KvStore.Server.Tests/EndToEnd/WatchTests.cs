@@ -227,7 +227,8 @@ public sealed class WatchTests(SingleNode node) : IClassFixture<SingleNode>
             while (update.UpdateCase == WatchUpdate.UpdateOneofCase.Created && id < 5000)
                 update = await WatchFromAsync(1);
             Assert.Equal(ErrorCode.Compacted, update.Ended.Error.Code);
-            // Recent history may be compacted again in the meantime. The error then reports a later revision.
+            // Retry from just after the reported compaction revision. Another compaction may run in the meantime, in
+            // which case the next error reports a later revision.
             for (var compacted = 0UL; update.UpdateCase == WatchUpdate.UpdateOneofCase.Ended;
                  update = await WatchFromAsync(compacted + 1))
             {

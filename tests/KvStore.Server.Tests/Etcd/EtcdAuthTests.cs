@@ -14,7 +14,10 @@ using Lock = KvStore.Etcd.V3.Locking.Lock;
 
 namespace KvStore.Server.Tests.Etcd;
 
-/// <summary>Only one of the two nodes has a replica of the keyspace, so the other relays.</summary>
+/// <summary>
+/// Tests authentication through the etcd API on two nodes. Only one node has a replica of the keyspace, and the other
+/// node relays requests to it.
+/// </summary>
 public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Theory]

@@ -154,7 +154,10 @@ public sealed class EtcdLockingTests(SingleNode node) : IClassFixture<SingleNode
         Locks.LockAsync(new LockRequest { Name = _name, Lease = lease }, cancellationToken: cancellationToken)
             .ResponseAsync.WaitAsync(Patiently.Limit, CancellationToken.None);
 
-    /// <summary>Returns the pending call once its claim has been written.</summary>
+    /// <summary>
+    /// Starts a Lock call and waits until the server has written the caller's key in the lock's queue. Returns the
+    /// call, which may still be waiting for the lock.
+    /// </summary>
     private async Task<Task<LockResponse>> QueueAsync(long lease, CancellationToken cancellationToken = default)
     {
         var before = (await ClaimsAsync()).Sum(claim => claim.Version);

@@ -50,7 +50,7 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         Assert.Equal([alarm], (await Maintenance.AlarmAsync(new())).Alarms);
         var status = await Maintenance.StatusAsync(new());
         Assert.Equal((1000, "memberID:1 alarm:NOSPACE "), (status.DbSizeQuota, Assert.Single(status.Errors)));
-        // The group learns of a quota shortly after the cluster map does.
+        // The keyspace's Raft group enforces a new quota only shortly after the quota appears in the cluster map.
         await Patiently.UntilAsync(async () => await PutNewKeyAsync() != "", "a put is refused");
         Assert.Equal(EtcdError.NoSpace.Status.Detail, await PutNewKeyAsync());
 
@@ -101,7 +101,8 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         Assert.Equal(nodes.Endpoints.Select((url, i) => ((ulong)i + 1, $"node-{i + 1}", url)),
             listed.Select(member => (member.ID, member.Name, member.ClientURLs.Single())));
 
-        // The cluster may move the leader by itself at any time, so each outcome is awaited rather than predicted.
+        // The cluster may move the leader by itself at any time, so the test cannot predict which node returns which
+        // error. It retries on all nodes until it has seen both errors.
         var errors = new HashSet<string>();
         await Patiently.UntilAsync(async () =>
         {

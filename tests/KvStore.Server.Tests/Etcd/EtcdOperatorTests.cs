@@ -9,7 +9,9 @@ using AlarmAction = KvStore.Etcd.V3.AlarmRequest.Types.AlarmAction;
 
 namespace KvStore.Server.Tests.Etcd;
 
-/// <summary>Only one node has a replica of the keyspace.</summary>
+/// <summary>
+/// Tests the etcd API's operator calls, such as alarms, in a cluster where only one node has a replica of the keyspace.
+/// </summary>
 public sealed class EtcdOperatorTests
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("a");

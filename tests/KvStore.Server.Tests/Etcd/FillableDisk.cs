@@ -2,7 +2,10 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Tests.Etcd;
 
-/// <summary>The platform's disk, which can report slightly less free space than the test nodes' reserve.</summary>
+/// <summary>
+/// Wraps the real file system. While <c>IsFull</c> is set, it reports one byte less free space than the test nodes'
+/// disk reserve of 1 MiB.
+/// </summary>
 internal sealed class FillableDisk : IFileSystem
 {
     private readonly IFileSystem _disk = FileSystems.ForThisPlatform();

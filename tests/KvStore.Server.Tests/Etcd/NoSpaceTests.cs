@@ -73,8 +73,8 @@ public sealed class NoSpaceTests : IAsyncLifetime
         await Patiently.UntilAsync(async () => await IsRefusedAsync("probe", 1), "a put is refused");
         var range = (await _client.Cluster.MapAsync()).Ranges
             .Last(place => place.Keyspace == "default" && place.Keys.Start.Span.SequenceCompareTo("a/old"u8) <= 0);
-        // Each group detects a full disk separately. Until it has, it refuses a batch of puts and deletes as a whole.
-        // The SDK would retry, but this test sends the batch without the SDK.
+        // Wait until the range's Raft group has noticed the full disk on every node. Before that, a batch that mixes
+        // puts and deletes is refused as a whole. The SDK would retry the batch, but this test bypasses the SDK.
         foreach (var server in _nodes.Servers)
             await Patiently.UntilAsync(() => server.Node!.SpaceAlarms.IsAnyDiskFull(new(range.Group)),
                 "the group has noticed the full disk");
@@ -88,7 +88,7 @@ public sealed class NoSpaceTests : IAsyncLifetime
             },
         };
 
-        // Only the leader accepts the batch.
+        // Send the batch to every node, because only the leader accepts it.
         foreach (var endpoint in _nodes.Endpoints)
         {
             using var channel = GrpcChannel.ForAddress(endpoint);

@@ -16,7 +16,8 @@ public sealed class BackgroundGcKeeperTests
     }
 
     /// <summary>
-    /// The latency mode is Batch if background garbage collection is off. Each requested collection would then block.
+    /// The latency mode is Batch when background garbage collection is off. The keeper must request no collections in
+    /// that mode, because each of them would block the process.
     /// </summary>
     [Theory]
     [InlineData(GCLatencyMode.SustainedLowLatency, BackgroundGcKeeper.LargeHeapBytes, true)]

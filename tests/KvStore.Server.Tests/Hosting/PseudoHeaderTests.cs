@@ -9,7 +9,10 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Hosting;
 
-/// <summary>Clients and proxies send pseudo-headers that .NET's client cannot, so the tests write the frames.</summary>
+/// <summary>
+/// Tests HTTP/2 pseudo-header values that other clients and proxies send. .NET's HTTP client cannot send these values,
+/// so the tests write raw HTTP/2 frames.
+/// </summary>
 public sealed class PseudoHeaderTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const byte Data = 0, Headers = 1, Reset = 3, Settings = 4, EndStream = 1, EndHeaders = 4;

@@ -40,8 +40,8 @@ public sealed class WarningLoggerFactoryTests
     }
 
     /// <summary>
-    /// The test makes a real gRPC server throw the exceptions, because they have no dedicated types by which the logger
-    /// could recognize them.
+    /// The logger must recognize the exceptions that gRPC throws for a write to a cancelled stream. These exceptions
+    /// have no dedicated types, so the test makes a real gRPC server throw them.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -59,7 +59,7 @@ public sealed class WarningLoggerFactoryTests
         var table = new ServiceTable(new RequestPipeline(new OpenStreams()), ApiKind.Native);
         table.Add(Watch.BindService(service));
         web.MapGrpcService(table.Build());
-        // A client would cancel the call at its deadline, so only the server is given one.
+        // Set the deadline on the server only, because a client that knew the deadline would cancel the call itself.
         web.Use((http, next) =>
         {
             if (byDeadline) http.Request.Headers["grpc-timeout"] = "50m";

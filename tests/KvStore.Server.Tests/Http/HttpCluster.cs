@@ -27,7 +27,7 @@ public sealed class HttpCluster : IAsyncLifetime
     internal ApiClient Connect(string? certificate, int node = 0, string keyspace = "default") =>
         new(Users.Http(certificate), $"https://{Users.Homes[node].Options.ClientAddress}", keyspace);
 
-    /// <summary>Creates a keyspace, and returns the administrator's client of each node.</summary>
+    /// <summary>Creates a keyspace, and returns a client for each of the two nodes. Both clients act as root.</summary>
     internal async Task<(ApiClient One, ApiClient Two)> CreateKeyspaceAsync(string name)
     {
         await Sdk.Keyspaces.CreateAsync(name);

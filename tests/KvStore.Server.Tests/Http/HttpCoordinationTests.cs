@@ -4,7 +4,10 @@ using KvStore.Server.Tests.Access;
 
 namespace KvStore.Server.Tests.Http;
 
-/// <summary>Leases, locks, elections and recipes, shared with the SDK, and the rules of a secured cluster.</summary>
+/// <summary>
+/// Tests leases, locks, elections and recipes through the HTTP API, including their interplay with the SDK. Also tests
+/// the API's authentication and permissions in a secured cluster.
+/// </summary>
 public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<HttpCluster>
 {
     private const string Take = """{"ttlMs":600000,"maxAttempts":2}""";
@@ -186,7 +189,8 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
         Assert.Equal("Bearer", refused.Headers["WWW-Authenticate"]);
         (await anonymous.GetAsync("/openapi.json")).Expect(200);
         var ann = cluster.Connect(await cluster.Users.AddAsync("ann", UserCluster.On("app/")), node: 1);
-        // On a busy machine, hashing the password can take longer than the SDK allows for one attempt.
+        // Add the user with a raw gRPC call, because on a busy machine hashing the password can take longer than the
+        // SDK allows for one attempt.
         await new Protocol.V1.Users.UsersClient(cluster.Users.Dial(cluster.Users.Authority.MakeClient("root")))
             .AddUserAsync(new() { Name = "bob", Password = UserCluster.Password, Roles = { "ann" } });
         var signIn = await anonymous.PostAsync("/tokens", $$"""{"name":"bob","password":"{{UserCluster.Password}}"}""");

@@ -7,8 +7,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Server.Tests.Http;
 
 /// <summary>
-/// Tests failures of the internal calls that an HTTP route makes. Each test has its own node, and replaces one of its
-/// methods.
+/// Tests failures of the internal calls that an HTTP route makes. Each test has its own node, and replaces one of that
+/// node's methods to inject the failure.
 /// </summary>
 public sealed class HttpNestedFailureTests : IAsyncLifetime
 {

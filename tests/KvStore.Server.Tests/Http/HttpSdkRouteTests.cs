@@ -3,7 +3,10 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Server.Tests.Http;
 
-/// <summary>The operations that let the SDKs for other languages stay thin.</summary>
+/// <summary>
+/// Tests the HTTP routes for keyspaces, indexes, TTLs and job queues. The SDKs for other languages call these routes
+/// instead of implementing the logic themselves.
+/// </summary>
 public sealed class HttpSdkRouteTests(HttpCluster cluster) : IClassFixture<HttpCluster>
 {
     private const string Take = """{"ttlMs":600000,"waitMs":50000,"maxAttempts":1}""";

@@ -10,7 +10,10 @@ using KvStore.Server.Memory;
 
 namespace KvStore.Server.Tests.Http;
 
-/// <summary>Parsing a request takes no more memory than its reservation covers, whatever the shape.</summary>
+/// <summary>
+/// Tests that parsing a JSON request allocates no more memory than the node has reserved for the request, whatever the
+/// structure of the JSON.
+/// </summary>
 public sealed class JsonMemoryTests
 {
     private const int Count = 500_000;

@@ -12,7 +12,9 @@ using static KvStore.Server.Tests.Access.AccountTests;
 
 namespace KvStore.Server.Tests.Issuers;
 
-/// <summary>The tokens of identity providers, on two nodes that forward calls to each other.</summary>
+/// <summary>
+/// Tests authentication with tokens from external identity providers, on two nodes that forward calls to each other.
+/// </summary>
 public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster>
 {
     private KvIssuers Issuers => cluster.Sdk.Users.Issuers;
@@ -202,7 +204,10 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
 
     private static string Bearer(string token) => $"Authorization: Bearer {token}";
 
-    /// <summary>Trusts a new issuer, whose tokens may use the keys and locks under its name.</summary>
+    /// <summary>
+    /// Creates an issuer and makes the cluster trust it. The issuer's tokens grant access to the keys and locks whose
+    /// names start with <paramref name="name"/> and a slash.
+    /// </summary>
     private async Task<TestIssuer> TrustAsync(string name)
     {
         var issuer = new TestIssuer($"https://{name}.test", Clock);

@@ -22,7 +22,10 @@ internal sealed class TestIssuer(string url, TimeProvider? clock = null, string 
             "y": "{{Base64Url.EncodeToString(_key.Q.Y)}}"}]}
         """;
 
-    /// <summary>Returns the issuer as it is stored, with one rule.</summary>
+    /// <summary>
+    /// Returns the record that the cluster would store for this issuer. The record has one rule, which grants
+    /// <paramref name="role"/> to tokens in which <paramref name="claim"/> equals <paramref name="value"/>.
+    /// </summary>
     public IssuerRecord RecordOf(string name, string role, string claim, string value) => new()
     {
         Name = name, Url = url, Audience = Audience, NameClaim = "sub", Keys = { SigningKeys.Parse(KeySet) },
@@ -35,8 +38,9 @@ internal sealed class TestIssuer(string url, TimeProvider? clock = null, string 
         },
     };
 
-    /// <param name="claims">A JSON object whose members replace the usual ones. Null removes a member.</param>
-    /// <param name="header">The same for the header.</param>
+    /// <param name="claims">A JSON object whose members override the default claims. A null member removes the
+    /// claim.</param>
+    /// <param name="header">A JSON object that overrides the token's default header in the same way.</param>
     public string Sign(string subject, string claims = "{}", string header = "{}")
     {
         var expiry = ((clock ?? TimeProvider.System).GetUtcNow() + Lifetime).ToUnixTimeSeconds();

@@ -10,7 +10,10 @@ public sealed class GrpcRequestBodyTests(UserCluster cluster) : IClassFixture<Us
 {
     private static readonly Marshaller<byte[]> Raw = new(bytes => bytes, bytes => bytes);
 
-    /// <summary>The last byte is malformed, so a request that reaches the parser fails with another status.</summary>
+    /// <summary>
+    /// The request ends with a malformed byte. If the node parsed the request, the status would be a parse error
+    /// instead of Unauthenticated.
+    /// </summary>
     [Theory]
     [InlineData("gzip", 100_000)]
     [InlineData("deflate", 100_000)]

@@ -3,7 +3,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>A real node whose keys need several times its index budget.</summary>
+/// <summary>
+/// Tests a real node whose key index is several times larger than its <c>IndexMemoryMebibytes</c> setting.
+/// </summary>
 public sealed class IndexBudgetTests : IAsyncLifetime
 {
     private const int Keys = 20_000, KeysAtOnce = 500;

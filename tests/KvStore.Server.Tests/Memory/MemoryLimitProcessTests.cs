@@ -7,11 +7,16 @@ using Xunit.Abstractions;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>The server program with a small limit, under a load that needs several times as much.</summary>
+/// <summary>
+/// Runs the server as a separate process with a small memory limit, under a load that would need several times as much
+/// memory.
+/// </summary>
 public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int LimitMebibytes = 320;
-    /// <summary>Keys with a TTL stay in memory, so long ones fill the node's memory with few writes.</summary>
+    /// <summary>
+    /// Makes the keys long. A key with a TTL stays in memory, so long keys fill the node's memory with few writes.
+    /// </summary>
     private static readonly string Padding = new('k', 4000);
 
     private readonly SingleNode _home = new();

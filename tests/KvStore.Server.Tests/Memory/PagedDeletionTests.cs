@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>A real node with 15 MB of free memory, whose paged keys need 44 MB to be deleted at once.</summary>
+/// <summary>
+/// Tests range deletion on a real node that has 15 MB of free memory and has paged part of its key index out to disk.
+/// Deleting all the keys in one transaction would need 44 MB.
+/// </summary>
 public sealed class PagedDeletionTests : IAsyncLifetime
 {
     private const int Keys = 20_000;

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>A real node with more data than its record memory holds.</summary>
+/// <summary>Tests the record cache on a real node that has more data than it can keep in memory.</summary>
 public sealed class RecordCacheNodeTests : IAsyncLifetime
 {
     private const int Keys = 128, ValueBytes = 128 << 10;
@@ -30,7 +30,7 @@ public sealed class RecordCacheNodeTests : IAsyncLifetime
         await using var client = await _node.ConnectAsync();
         var value = new string('v', ValueBytes);
         await client.PutAsync("a/old", value);
-        // All of the puts together would exceed the group's write queue.
+        // Send the puts in four batches, because all of them together would overflow the group's write queue.
         foreach (var batch in Enumerable.Range(0, Keys).Chunk(Keys / 4))
             await Task.WhenAll(batch.Select(i => client.PutAsync($"a/{i}", value).AsTask()));
 

@@ -65,7 +65,11 @@ public sealed class SlowClientTests : IAsyncLifetime
         await ReleasedAsync("a JSON request");
     }
 
-    /// <summary>Sends one message on a stream that stays open, except for a unary call, and reads nothing.</summary>
+    /// <summary>
+    /// Sends one gRPC message and never reads the response. Checks that the node counts the call's memory, and releases
+    /// the memory when the client disconnects. The request stream stays open if the call is streaming, or if the last
+    /// <paramref name="withheldBytes"/> bytes of the message are withheld.
+    /// </summary>
     private async Task StallAsync(ulong node, string method, IMessage message, int withheldBytes = 0)
     {
         var frame = (byte[])[0, 0, 0, 0, 0, .. message.ToByteArray()];

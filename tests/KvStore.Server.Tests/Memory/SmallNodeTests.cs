@@ -11,7 +11,10 @@ using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 
 namespace KvStore.Server.Tests.Memory;
 
-/// <summary>A real node with a limit of 256 MiB, whose memory the test sets.</summary>
+/// <summary>
+/// Tests a real node with a memory limit of 256 MiB. A fake gauge lets each test set how much memory appears to be in
+/// use.
+/// </summary>
 public sealed class SmallNodeTests : IAsyncLifetime
 {
     private readonly SingleNode _home = new();

@@ -62,7 +62,8 @@ public sealed class SnapshotChunkMutationTests
         var refused = new Mutations(_chunk.ToByteArray()).Check(
             bytes =>
             {
-                // The receiver starts a stream only with a first chunk that has a state.
+                // Skip the chunks that could not start a snapshot transfer. The receiver requires the first chunk to
+                // have number 0 and a State field.
                 if (SnapshotChunk.Parser.ParseFrom(bytes) is not { Number: 0, State: not null } chunk) return;
                 Receive(chunk);
             },

@@ -5,8 +5,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Tests.Pipeline;
 
 /// <summary>
-/// A relaying node preserves the fields of an error, and the SDK relies on these fields rather than on the error's
-/// retry delay.
+/// Tests that the fields of an error survive when a node relays it, and that the SDK decides from these fields, not
+/// from the retry delay, whether the error is transient.
 /// </summary>
 public sealed class ErrorFieldTests
 {

@@ -14,9 +14,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace KvStore.Server.Tests.Pipeline;
 
 /// <summary>
-/// Every route of every API passes through the pipeline. Only the pipeline checks the cluster id, so a route that
-/// refuses another cluster's id must use it. <see cref="RequestPipelineTests"/> shows that a request then passes
-/// through all stages.
+/// Tests that every route of every API uses the request pipeline. Only the pipeline checks the cluster id, so each test
+/// sends another cluster's id and expects a refusal. <see cref="RequestPipelineTests"/> shows that a request in the
+/// pipeline passes through all of its stages.
 /// </summary>
 public sealed partial class EveryRouteTests(PipelineNode node) : IClassFixture<PipelineNode>
 {

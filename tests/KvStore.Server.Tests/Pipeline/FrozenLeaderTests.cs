@@ -9,7 +9,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Pipeline;
 
-/// <summary>A frozen process accepts connections but never responds, like a listener that nobody serves.</summary>
+/// <summary>
+/// Tests requests while the leader's process is frozen. A frozen process accepts connections but never responds, so a
+/// listening socket that is never served can simulate it.
+/// </summary>
 public sealed class FrozenLeaderTests
 {
     [Fact]
@@ -44,7 +47,8 @@ public sealed class FrozenLeaderTests
         (await list).Expect(200);
         (await keyed).Expect(204);
         Assert.Equal("1", (await native.ResponseAsync.WaitAsync(Patiently.Limit)).Kv.Value.ToStringUtf8());
-        // A write without an id is not repeated. It succeeds only if a busy machine has delayed it past the election.
+        // The node does not retry a write that has no idempotency key, so the outcome is reported as unknown. The write
+        // succeeds only if a busy machine has delayed it until after the election.
         if (await plain is { Status: not 204 } lost) Assert.Equal("true", lost.Expect(503)["outcomeUnknown"]);
     }
 }

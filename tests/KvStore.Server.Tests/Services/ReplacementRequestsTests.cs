@@ -10,7 +10,7 @@ public sealed class ReplacementRequestsTests
 {
     /// <summary>
     /// If a node loses its disk twice within ten seconds, its first replacement request is still recorded. That request
-    /// has already been granted, so the lookup must ignore it.
+    /// has already been granted, so <c>FindAsync</c> must ignore it.
     /// </summary>
     [Fact]
     public async Task Who_has_the_place_already_asks_for_it_no_more()

@@ -16,8 +16,8 @@ public sealed class WriteProposalsTests
     private readonly ManualTimer _timer = new();
 
     /// <summary>
-    /// Each caller waits for its write before it starts the next, as real callers do. With a single caller, no later
-    /// write can hide a write that was never proposed.
+    /// Each caller waits for its write before it starts the next write, as real callers do. The case with one caller is
+    /// the strictest, because no other caller's write can trigger the proposal of a write that was overlooked.
     /// </summary>
     [Theory, InlineData(1, false), InlineData(4, true), InlineData(9, false)]
     public void Every_write_is_proposed_once_whoever_adds_it_when(int callers, bool isAloneInPool)

@@ -7,7 +7,10 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Tests.Session;
 
-/// <summary>The responses that a client has not read are limited in bytes, regardless of the requests.</summary>
+/// <summary>
+/// Tests that a session buffers only a limited number of bytes of responses that its client has not read, whatever the
+/// client requests.
+/// </summary>
 public sealed class SessionOutputTests
 {
     private readonly SlowClient _client = new();

@@ -10,7 +10,10 @@ using HealthClient = Grpc.Health.V1.Health.HealthClient;
 
 namespace KvStore.Server.Tests.Tls;
 
-/// <summary>TLS clients of a node whose settings do not match theirs, from the start or after a change.</summary>
+/// <summary>
+/// Tests TLS clients whose settings do not match the node's settings, either from the start or after the node's
+/// settings change.
+/// </summary>
 public sealed class ClientTrustTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new();

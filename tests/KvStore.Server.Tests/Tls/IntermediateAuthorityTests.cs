@@ -107,7 +107,10 @@ public sealed class IntermediateAuthorityTests : IDisposable
         return certificate;
     }
 
-    /// <summary>Checks a server's certificate file as a handshake does.</summary>
+    /// <summary>
+    /// Validates a server's certificate file as a TLS handshake does. Returns the reason for refusing the certificate,
+    /// or null if it is accepted.
+    /// </summary>
     private static string? Refusal(TestAuthority trusted, string file, SslPolicyErrors errors = SslPolicyErrors.None)
     {
         var files = new CredentialFiles(trusted.File, "", "");
@@ -121,7 +124,10 @@ public sealed class IntermediateAuthorityTests : IDisposable
         return CertificateCheck.Refusal(presented[0], chain, errors);
     }
 
-    /// <summary>A certificate that names the issuer but lacks its signature, as one from a replaced CA does.</summary>
+    /// <summary>
+    /// Writes a certificate that names <c>_issuer</c> as its issuer but is signed with another key, and returns its
+    /// path. Certificates look like this after a CA has been replaced by a new CA with the same name.
+    /// </summary>
     private string SignedWithAnotherKey()
     {
         using var issuer = X509CertificateLoader.LoadCertificateFromFile(_issuer.File);

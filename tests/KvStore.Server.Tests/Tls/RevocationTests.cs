@@ -43,7 +43,7 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
         Cluster.Authority.MakeNode(2);
         for (var check = 0; check < 2; check++) Cluster.Servers[1].Tls!.Look();
         await RevokeWhileConnectedAsync(stolen);
-        // This change needs both nodes, whose links have been closed and opened again.
+        // Adding a role needs both nodes, so it shows that they have reconnected after the revocation.
         await nodes.Sdk.Roles.AddAsync("afterwards");
     }
 
@@ -145,7 +145,10 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
 
     private static X509Certificate2 Read(string file) => X509CertificateLoader.LoadCertificateFromFile(file);
 
-    /// <summary>Returns an idle stream that has been admitted, as its answer to a first request shows.</summary>
+    /// <summary>
+    /// Opens a session stream and waits for the response to one request, which shows that the node has accepted the
+    /// caller. The returned stream is idle.
+    /// </summary>
     private static async Task<AsyncDuplexStreamingCall<SessionRequest, SessionResponse>> OpenSessionAsync(
         CallInvoker node)
     {

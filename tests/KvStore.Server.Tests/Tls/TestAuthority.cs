@@ -64,7 +64,7 @@ public sealed class TestAuthority : IDisposable
 
     public static string KeyOf(string certificate) => Path.ChangeExtension(certificate, ".key");
 
-    /// <summary>A node's options with a certificate of its own.</summary>
+    /// <summary>Issues a certificate for the node, and returns the options with TLS configured to use it.</summary>
     public KvStoreServerOptions Secure(KvStoreServerOptions options, TlsMode mode)
     {
         var certificate = MakeNode(options.NodeId);

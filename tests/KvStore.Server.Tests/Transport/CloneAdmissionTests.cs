@@ -34,7 +34,8 @@ public sealed class CloneAdmissionTests
         using End original = new(3, "c"), clone = new(3, "c"), unused = new(1, "c");
         var disk = new MemoryFileSystem();
         using var node = Open(disk, unused);
-        // Before its restart, node 1 has seen the second run of node 3, in the original process.
+        // Simulate what node 1 had recorded before its restart: node 3 was in its second run (its second start on the
+        // data directory), and that run had the process id Original.
         DurableFile.Write(
             disk, Data, "PEER-RUNS", ChecksummedText.Encode("kvstore-peer-runs 1", [$"3 03 2 {Original} 5 9"]));
         using var copies = new CopyDetection(node, disk, Data, failure => throw failure, NullLogger.Instance);
@@ -50,7 +51,8 @@ public sealed class CloneAdmissionTests
     }
 
     /// <summary>
-    /// Connects as a process that was started on the data directory as it was after the first run of node 3.
+    /// Connects to node 1 as the second run of node 3, with the given process id. The original and the clone both
+    /// started from the data directory that the first run left behind, so their handshakes list the same first run.
     /// </summary>
     private static void Dial(End from, ulong process, End to)
     {
@@ -65,7 +67,9 @@ public sealed class CloneAdmissionTests
             new Dictionary<NodeId, IReadOnlyList<string>> { [new NodeId(1)] = [to.EndPoint.ToString()] });
     }
 
-    /// <summary>The node is never started. The copy detection needs only its identity and its log.</summary>
+    /// <summary>
+    /// Opens a node without starting it. <c>CopyDetection</c> needs only the node's identity and its log.
+    /// </summary>
     private static KvNode Open(MemoryFileSystem disk, End end)
     {
         var (id, time) = (new NodeId(1), new BootTimeSource());

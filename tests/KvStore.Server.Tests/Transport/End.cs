@@ -47,7 +47,7 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     public TcpTransport Transport { get; }
 
-    /// <summary>The plaintext connections that could use TLS.</summary>
+    /// <summary>Counts this transport's plain-text connections that could have used TLS.</summary>
     public PlainConnections Plain { get; } = new();
 
     public IPEndPoint EndPoint { get; }

@@ -41,7 +41,7 @@ public sealed class PeerQueueTests
         a.SendUntilReceived(stalled);
         stalled.Transport.Receive(new Blocked(resumed.Task));
 
-        // This is more than the buffers of the sockets hold.
+        // Send 50 MB, which is more than the socket buffers hold, so that frames remain in the transport's queue.
         for (var i = 0; i < 200; i++) a.Transport.Send(Third, End.Frame(1, new byte[250_000]));
         var queued = a.Transport.QueuedBytes;
         a.Transport.Send(Second, End.Frame(2, new byte[LimitBytes]));
@@ -54,7 +54,10 @@ public sealed class PeerQueueTests
         Assert.Equal(0, a.Transport.QueuedBytes);
     }
 
-    /// <summary>Skips the frames with which the link was tested.</summary>
+    /// <summary>
+    /// Returns the number of the next frame. Skips the frames with number 0, which <c>SendUntilReceived</c> sent to
+    /// wait for the connection.
+    /// </summary>
     private static ulong TakeNumbered(End end)
     {
         while (true)

@@ -5,7 +5,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Balancing;
 
-/// <summary>Takes a modelled cluster to the limits of the cluster map, and prints how well it stays balanced.</summary>
+/// <summary>
+/// Grows a modelled cluster to the largest size that the cluster map allows, and prints how well the cluster stays
+/// balanced.
+/// </summary>
 internal sealed class LargeClusterRun
 {
     private const int Cells = 1 << 18, Nodes = 50, Replicas = 3;
@@ -44,7 +47,10 @@ internal sealed class LargeClusterRun
     /// <summary>If set, each phase ends after this much virtual time, and its outcome is not judged.</summary>
     public TimeSpan? PhaseTime { get; init; }
 
-    /// <summary>The load of each cell when there is no hot spot, which is proportional to the cell's size.</summary>
+    /// <summary>
+    /// Returns the load of a <c>ModelData</c> cell when there is no hot spot. The load is proportional to the cell's
+    /// size.
+    /// </summary>
     private Func<int, double> LoadOf { get; }
 
     /// <summary>Returns false if the cluster did not settle in some phase, or settled out of balance.</summary>

@@ -11,8 +11,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Balancing;
 
 /// <summary>
-/// A cluster without Raft or storage, which advances in steps of one virtual second. The cluster map and its rules, the
-/// placement of groups and replicas, the profiler and the planner are the real ones. Copies only take time.
+/// Models a cluster without Raft or storage, in steps of one virtual second. The model runs the production code for the
+/// cluster map, the placement of groups and replicas, the profiler and the planner. Copying a range or a replica moves
+/// no data and only takes virtual time.
 /// </summary>
 internal sealed class ModelCluster
 {
@@ -61,13 +62,13 @@ internal sealed class ModelCluster
     public ClusterMap Map { get; private set; }
     public MonotonicTime Now { get; private set; }
 
-    /// <summary>The plan of the last round.</summary>
+    /// <summary>The plan from the most recent balancing round.</summary>
     public BalancePlan? Plan { get; private set; }
 
-    /// <summary>Every hand-off that has ended, oldest first.</summary>
+    /// <summary>Every hand-off (the move of a range to another group) that has ended, oldest first.</summary>
     public List<(HandOff HandOff, MonotonicTime At)> Ended { get; } = [];
 
-    /// <summary>The real time that each round of the surveyor and the planner has taken.</summary>
+    /// <summary>The wall-clock time that each balancing round took to build the planner's input and to plan.</summary>
     public List<TimeSpan> PlanningTimes { get; } = [];
 
     /// <summary>The bytes that nodes have received through hand-offs, and through copies of replicas.</summary>
@@ -76,13 +77,18 @@ internal sealed class ModelCluster
     /// <summary>When the last hand-off or replica copy ended.</summary>
     public MonotonicTime LastMoveAt { get; private set; }
 
-    /// <summary>Selects the hand-offs that are aborted at their end.</summary>
+    /// <summary>
+    /// Returns true for a hand-off that should be aborted instead of completed when its copy finishes.
+    /// </summary>
     public Func<HandOff, bool> Aborts { get; set; } = _ => false;
 
     /// <summary>Each reported load is wrong by up to this fraction.</summary>
     public double LoadNoise { get; set; } = 0.1;
 
-    /// <summary>Whether the ranges are written to, or have been compacted since their last write.</summary>
+    /// <summary>
+    /// Whether the ranges report that they have revision history. False models ranges that have been compacted since
+    /// their last write.
+    /// </summary>
     public bool HasHistory { get; set; } = true;
 
     public IEnumerable<RangeDescriptor> Ranges => Map.Ranges.Where(range => range.Keyspace == Keyspace.Id);
@@ -130,8 +136,8 @@ internal sealed class ModelCluster
     public void SetMode(BalancingMode mode) => Apply(new() { SetBalancing = (uint)mode });
 
     /// <summary>
-    /// Simulates a new leader of the meta group. That leader knows the history of hand-offs, but has none of its
-    /// predecessor's observations.
+    /// Simulates a new leader of the meta group. The new leader knows the history of hand-offs, but has none of the
+    /// measurements that its predecessor collected.
     /// </summary>
     public void ChangeMetaLeader() => _surveyor = new BalancingInputBuilder(Policy);
 

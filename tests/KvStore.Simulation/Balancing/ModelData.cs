@@ -5,8 +5,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Balancing;
 
 /// <summary>
-/// The contents of a modelled keyspace: a row of cells, each with a size and a load. A cell stands for many keys that
-/// cannot be separated, and its key is its number in three bytes.
+/// Models the contents of a keyspace as a sequence of cells, each with a size and a load. A cell represents many keys
+/// that are never split apart. A cell's key is its index, encoded in three bytes.
 /// </summary>
 internal sealed class ModelData(int cells, int seed)
 {

@@ -23,19 +23,21 @@ internal sealed class Candidacy(LeaseId lease, TimeSpan timeToLive, string value
     public ulong Token { get; set; }
     public long WonAt { get; set; } = Never;
 
-    /// <summary>When the newest confirmed renewal was sent. The lease was alive at that time.</summary>
+    /// <summary>
+    /// The time at which the client sent the newest renewal that was confirmed. The lease was alive at that time.
+    /// </summary>
     public long Confirmed { get; set; } = granted;
     /// <summary>Whether the client keeps the lease alive.</summary>
     public bool IsKept { get; set; }
 
     /// <summary>The earliest time at which the client may have resigned or given up its lease.</summary>
     public long EndCalled { get; set; } = Never;
-    /// <summary>The time from which the leadership with this token is known to have ended.</summary>
+    /// <summary>The earliest time by which the leadership with this token is known to have ended.</summary>
     public long TokenEnded { get; set; } = Never;
-    /// <summary>The time from which the lease is known not to hold any leadership.</summary>
+    /// <summary>The earliest time by which the lease is known to have lost every leadership that it held.</summary>
     public long LeaseEnded { get; set; } = Never;
 
-    /// <summary>The proclamations in the order of their calls, which do not overlap.</summary>
+    /// <summary>The leader's Proclaim calls, in the order in which they were made. The calls do not overlap.</summary>
     public List<Proclamation> Proclamations { get; } = [];
 }
 

@@ -10,8 +10,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// The committed writes of each range. They are read from the replicas' stores often enough that compaction removes
-/// none before it has been recorded.
+/// Records the committed writes of each range. The simulation reads them from the replicas' stores often enough that
+/// compaction never removes a write before it has been recorded.
 /// </summary>
 internal sealed class CommittedWrites(VirtualCluster cluster)
 {
@@ -21,9 +21,9 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
     private readonly List<(RangeId Range, CommittedWrite Write)> _all = [];
 
     /// <summary>
-    /// Whether the record follows splits, moves and merges. If so, a new range of the default keyspace inherits the
-    /// writes to its keys. A merge drops history, so the caller must pass a group's ranges to
-    /// <see cref="Look(OwnedRanges)"/> whenever one of them closes or opens.
+    /// Whether this class follows range splits, moves and merges. If so, a new range of the default keyspace inherits
+    /// the earlier writes to its keys. A merge discards history, so the caller must pass a group's ranges to
+    /// <see cref="Look(OwnedRanges)"/> whenever the group closes or opens a range.
     /// </summary>
     public bool FollowsHandOffs { get; init; }
 
@@ -97,8 +97,8 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
             writes.Add(Read(StoredRecord.Parse(bytes, record), _values[id]));
             if (range.Keyspace == KeyspaceId.Default) _all.Add((id, writes[^1]));
         }
-        // Record the store's revision instead of that of the last write, because after a split or a merge the range may
-        // have no write at its newest revision.
+        // Record the store's revision, not the last write's revision. After a split or a merge, the range may have no
+        // write at its newest revision.
         if (_followed.ContainsKey(id)) _followed[id] = (range, snapshot.Revision.Value);
     }
 

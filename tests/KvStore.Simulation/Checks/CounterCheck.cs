@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks that a counter which is incremented by one is linearizable. Acknowledged increments have distinct results in
-/// real-time order. A read lies between the increments that had returned before its call and those that were called
-/// before its return. Increments of unknown outcome must account for all gaps in the results.
+/// Checks that a counter is linearizable when every increment adds one. Acknowledged increments must return distinct
+/// values in real-time order. A read must include every increment that returned before the read began, and no increment
+/// that began after the read returned. Increments of unknown outcome must account for all gaps in the values.
 /// </summary>
 internal sealed class CounterCheck(string key, Findings findings)
 {
@@ -48,8 +48,8 @@ internal sealed class CounterCheck(string key, Findings findings)
     }
 
     /// <summary>
-    /// Compares each operation with the highest value seen before its call. An increment must exceed that value, and a
-    /// read must reach it.
+    /// Compares each operation with the highest value that any operation had returned before it began. An increment
+    /// must return a higher value, and a read must return at least that value.
     /// </summary>
     private void CheckRealTime()
     {

@@ -11,8 +11,8 @@ internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, b
     public override void Sent(ObservedReplica replica, in SentMessage message)
     {
         if (message.Kind != MessageKind.AppendEntriesResponse || message.Reject) return;
-        // The acknowledgement is from an older term, and a newer leader has replaced the log since. It is equivalent to
-        // a delayed message.
+        // Ignore an acknowledgement from an older term if a newer leader has since replaced the log. Such an
+        // acknowledgement is equivalent to a message that the network delayed.
         if (replica.TermAt(replica.Last) > message.Term) return;
         var index = message.Index;
         if (index > replica.Last)

@@ -5,10 +5,10 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks one election against what its clients saw. The pair of token and proclamation count never decreases. No new
-/// leader appears while its predecessor's lease is certainly alive, and every query during that time returns the
-/// predecessor. No query returns a leader whose end was acknowledged. Every returned value matches its proclamation
-/// number.
+/// Checks one election against the responses that its clients received. The pair of leader token and proclamation count
+/// must never decrease. While a leader's lease is certainly alive, no new leader may appear and every query must return
+/// that leader. No query may return a leader after the end of its leadership was acknowledged. Every returned value
+/// must be the value that was proclaimed under the returned proclamation number.
 /// </summary>
 /// <param name="trustsLeases">Whether clocks stay within their drift bound. Otherwise a query may be stale, and a
 /// lease's TTL proves nothing.</param>
@@ -17,8 +17,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     public const string Name = "election";
 
     /// <summary>
-    /// The fraction of its TTL for which a lease is certainly alive. It is below 1 / 1.025, which is the minimum while
-    /// clocks stay within their drift bound.
+    /// The fraction of its TTL for which a lease is certainly alive. While clocks stay within their drift bound, a
+    /// lease lasts at least 1 / 1.025 of its TTL, and this constant is slightly lower.
     /// </summary>
     private const double Certain = 0.95;
 
@@ -29,7 +29,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     private enum EvidenceKind { Won, Proclaimed, Seen }
 
     /// <summary>
-    /// A response that proves that a token had won the election by the time the response was returned.
+    /// A response that names an election's leader. It proves that <c>Token</c> had won the election by the time
+    /// <c>Return</c>.
     /// </summary>
     private readonly record struct Evidence(long Call, long Return, ulong Token, ulong Proclaimed, EvidenceKind Kind,
         string Value)
@@ -91,7 +92,9 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
         return evidence;
     }
 
-    /// <summary>Checks that no response shows an older leader than one that was returned before its call.</summary>
+    /// <summary>
+    /// Checks that no call returns an older leader or proclamation than a call that had finished before it began.
+    /// </summary>
     private void CheckOrder(List<Evidence> evidence)
     {
         var returned = evidence.OrderBy(each => each.Return).ToList();
@@ -129,8 +132,8 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     }
 
     /// <summary>
-    /// Checks that a query between a win and its earliest possible end returns the winner, and that a query after its
-    /// end does not.
+    /// Checks that a query returns the winner if it ran between the win and the earliest possible end of the
+    /// leadership. Also checks that no query returns the winner after the leadership has ended.
     /// </summary>
     private void CheckSeen(List<Candidacy> wins)
     {
@@ -161,8 +164,9 @@ internal sealed class ElectionCheck(string election, bool trustsLeases, Findings
     }
 
     /// <summary>
-    /// Checks the value that a query returned for a leader. It must be the value with which the leader campaigned, or
-    /// the value of the proclamation with the reported number, which must have been sent before the query returned.
+    /// Checks the value that a query returned for a leader. Before the first proclamation, the value must be the
+    /// leader's campaign value. Afterwards it must be the value of the proclamation with the reported number, and the
+    /// leader must have sent that proclamation before the query returned.
     /// </summary>
     private void CheckSighting(Sighting seen)
     {

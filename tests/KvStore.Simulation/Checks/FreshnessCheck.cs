@@ -7,9 +7,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Detects stale reads immediately, before the linearizability check at the end. A linearizable read must report at
-/// least the highest revision that was acknowledged before its call. A bounded read must report at least the highest
-/// revision that was acknowledged before its staleness bound.
+/// Detects stale reads as they happen, before the linearizability check runs at the end. A linearizable read must
+/// report at least the highest revision that was acknowledged before the read began. A bounded-staleness read may miss
+/// only the revisions that were acknowledged within its maximum staleness.
 /// </summary>
 internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
 {
@@ -24,8 +24,8 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     private readonly Dictionary<string, List<(long Time, ulong Revision)>> _units = [];
 
     /// <summary>
-    /// Whether revisions are also compared per colocation unit. A unit's revisions keep increasing when its keys move
-    /// to another range.
+    /// Whether revisions are also compared per colocation unit, which is the set of keys with the same prefix up to the
+    /// first slash. A unit's revisions keep increasing when its keys move to another range.
     /// </summary>
     public bool FollowsKeys { get; init; }
 

@@ -12,8 +12,8 @@ internal sealed class LeaseExclusionCheck(Findings findings) : ReplicaCheck("lea
     {
         foreach (var other in replica.Group.Replicas.Values)
         {
-            // A leader that was paused directly after its election is observed late, when a leader of a higher term may
-            // already exist.
+            // Compare only with the leases of lower terms. If a leader was paused directly after its election, the
+            // check learns of it late, and a leader of a higher term may already hold a valid lease.
             if (other != replica && other.Term < term && other.LeaseLeft is var left && left > TimeSpan.Zero)
                 Report($"{replica} leads in term {term}, while {other} still has a lease for "
                     + $"{left.TotalMilliseconds} ms");

@@ -2,7 +2,10 @@ using KvStore.Linearizability;
 
 namespace KvStore.Simulation.Checks;
 
-/// <summary>Checks that the history of each key is linearizable. An undecided history counts as a failure.</summary>
+/// <summary>
+/// Checks that the history of each key is linearizable. The check also fails if it reaches its step or memory limit
+/// without a result.
+/// </summary>
 internal sealed class LinearizabilityCheck(Findings findings)
 {
     public const string Name = "linearizability";

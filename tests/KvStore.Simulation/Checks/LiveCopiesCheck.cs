@@ -4,8 +4,9 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks that a membership change never reduces a group's live replicas. No responsive voter is removed while an
-/// unresponsive one stays, and a new voter has the entries that were committed some time earlier.
+/// Checks that a membership change never reduces the number of a group's live replicas. The leader must not remove a
+/// responsive voter while it keeps an unresponsive voter. A new voter must already have every entry that was committed
+/// more than <c>Notice</c> ago.
 /// </summary>
 internal sealed class LiveCopiesCheck : ReplicaCheck
 {
@@ -55,8 +56,8 @@ internal sealed class LiveCopiesCheck : ReplicaCheck
     }
 
     /// <summary>
-    /// Returns the voters before a membership change. Returns null if they are unknown, or if the change leaves a joint
-    /// configuration.
+    /// Returns the voters before a membership change. Returns null if they are unknown, or if the change is the exit
+    /// from a joint configuration.
     /// </summary>
     private IReadOnlyList<ReplicaId>? VotersBefore(ObservedReplica leader, Entry entry, Configuration next)
     {

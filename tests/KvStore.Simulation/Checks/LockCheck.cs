@@ -24,7 +24,7 @@ internal sealed class LockCheck(string name, Findings findings)
     /// <summary>The highest token that an acquisition has returned.</summary>
     public ulong Newest => _newest;
 
-    /// <param name="before"><see cref="Newest"/> when the acquisition was called.</param>
+    /// <param name="before">The value of <see cref="Newest"/> when the acquisition began.</param>
     /// <param name="token">The token that the acquisition returned.</param>
     public void Acquired(ulong before, ulong token)
     {
@@ -35,7 +35,7 @@ internal sealed class LockCheck(string name, Findings findings)
         _newest = Math.Max(_newest, token);
     }
 
-    /// <param name="newestBefore"><see cref="Newest"/> when the write was called.</param>
+    /// <param name="newestBefore">The value of <see cref="Newest"/> when the write began.</param>
     public void Accepted(string key, ulong token, ulong newestBefore, Revision revision, string value)
     {
         if (token < newestBefore)

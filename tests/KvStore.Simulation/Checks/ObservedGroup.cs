@@ -18,8 +18,8 @@ internal sealed class ObservedGroup(GroupId id)
     public Term CommittedTermAt(LogIndex index) => new(_committed[(int)index.Value - 1].Term);
 
     /// <summary>
-    /// The term of the first replica that knew the entry to be committed. The entry was committed in that term or
-    /// earlier.
+    /// Returns the current term of the replica that first saw the entry committed, as of that moment. The entry was
+    /// committed in that term or an earlier term.
     /// </summary>
     public Term CommittedIn(LogIndex index) => new(_committed[(int)index.Value - 1].SeenIn);
 

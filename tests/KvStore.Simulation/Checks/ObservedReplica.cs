@@ -13,7 +13,10 @@ internal sealed class ObservedReplica(ObservedGroup group, ReplicaId id, NodeId 
     public ReplicaId Id => id;
     public NodeId Node => node;
 
-    /// <summary>The remaining time of its leader lease by its own clock. Zero if it has no lease or is down.</summary>
+    /// <summary>
+    /// The remaining time of the replica's leader lease, measured by the replica's clock. Zero if the replica has no
+    /// lease or is down.
+    /// </summary>
     public TimeSpan LeaseLeft => leaseLeft();
 
     public Term Term { get; set; }

@@ -3,7 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Maintains the copies of all replicas' logs, and notifies the checks of each event before it updates the copy.
+/// Keeps an <c>ObservedReplica</c>, with a copy of the log, for every replica. Each event is passed to the checks
+/// before the copy is updated.
 /// </summary>
 internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
 {

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks a Raft invariant from outside the product. A check is notified of each event and reports violations. The copy
-/// of the replica's log is updated after the notification.
+/// The base class of the checks that verify a Raft invariant by observing replicas. <c>ReplicaBook</c> calls a method
+/// of the check for each event, and only afterwards updates its copy of the replica's log.
 /// </summary>
 internal abstract class ReplicaCheck(string name, Findings findings)
 {

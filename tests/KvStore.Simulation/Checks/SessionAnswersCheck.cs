@@ -4,8 +4,8 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks that all responses to one session and sequence number are equal, whenever and from whichever node they
-/// arrive.
+/// Checks that all responses to writes with the same session and sequence number are equal, regardless of when they
+/// arrive and which node sends them.
 /// </summary>
 internal sealed class SessionAnswersCheck(Findings findings)
 {

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Checks in the sent messages that a replica votes for at most one candidate per term, also across crashes, and that
-/// its term and vote are durable before it sends them.
+/// Inspects the sent messages to check that a replica votes for at most one candidate per term, even across crashes.
+/// Also checks that a replica's term and vote are durable before it sends them.
 /// </summary>
 internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> isCorrupt)
     : ReplicaCheck("one vote a term", findings)

@@ -6,18 +6,18 @@ using KvStore.StateMachine;
 namespace KvStore.Simulation.Checks;
 
 /// <summary>
-/// Compares every watch with the committed writes. Events arrive in order, exactly once and grouped by revision, also
-/// across resumptions. Their values, create revisions, versions and previous values match the writes. Filters omit
-/// exactly the events that they name, bookmarks are never ahead, and a watch "from now" starts after all acknowledged
-/// writes.
+/// Compares every watch with the committed writes. Events must arrive in order, exactly once and grouped by revision,
+/// even across resumptions. Their values, create revisions, versions and previous values must match the writes. A
+/// filter must omit exactly the events that it names. A bookmark (a progress notification) must never be ahead of the
+/// delivered events. A watch without a start revision must start after all acknowledged writes.
 /// </summary>
 internal sealed class WatchCheck(Findings findings, CommittedWrites log)
 {
     public const string Name = "watch";
 
     /// <summary>
-    /// A watch that starts this far beyond the newest recorded revision should have been refused. The cluster cannot
-    /// commit this many revisions between two updates of that record.
+    /// A node should refuse a watch that starts more than this many revisions after the newest revision in
+    /// <c>CommittedWrites</c>. That record lags behind the cluster, but never by this many revisions.
     /// </summary>
     private const ulong FarAhead = 50_000;
 
@@ -95,7 +95,8 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
     }
 
     /// <summary>
-    /// Checks that each watch has received exactly its committed writes. Call this after the last event.
+    /// Checks that each watch has received exactly the committed writes that match its query. Call this after the last
+    /// event.
     /// </summary>
     public void Finish()
     {

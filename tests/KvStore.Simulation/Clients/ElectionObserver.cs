@@ -9,8 +9,8 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Observes an election at one node, as the server does for its callers. It reads once at the start and after each
-/// change notification, until the node dies or a read fails.
+/// Observes an election at one node, as the server does for its callers. The observer reads the election's state at the
+/// start and after each change notification, until the node dies or a read fails.
 /// </summary>
 internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck check, VirtualNode node)
 {

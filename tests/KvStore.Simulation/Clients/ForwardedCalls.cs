@@ -7,8 +7,9 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Sends the calls of clients through another node, which forwards them in peer frames. A frame carries only the number
-/// of a call. This class checks that a call is served at most once, never after a refusal, and gets its own reply.
+/// Sends client calls through another node, which forwards them to the target in peer frames. A frame carries only a
+/// number that identifies the call. This class checks that each call is served at most once, is never served after it
+/// was refused, and receives its own reply.
 /// </summary>
 internal sealed class ForwardedCalls(SimulationRun run)
 {
@@ -33,7 +34,8 @@ internal sealed class ForwardedCalls(SimulationRun run)
     public VirtualNode? PickEntry(VirtualNode target) =>
         _random.Pick(run.Cluster.Nodes) is var entry && entry != target && entry.IsUp ? entry : null;
 
-    /// <param name="sendDirectly">Stands for the gRPC call that a node makes if it cannot use frames.</param>
+    /// <param name="sendDirectly">Simulates the gRPC call that a node makes when it cannot forward the call in a peer
+    /// frame.</param>
     public async void Forward<T>(VirtualNode entry, VirtualNode target, TimeSpan timeLimit,
         Action<VirtualNode, Action<Reply<T>>> request, Action<Reply<T>> answer, Action sendDirectly)
     {

@@ -6,8 +6,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Sends a client's lock and election requests. It starts at any node, follows redirects, and retries until its
-/// timeout.
+/// Sends a client's lock and election requests to the lock's home group, which is the Raft group that stores the lock.
+/// It starts at any node, follows redirects to the leader, and retries until its timeout.
 /// </summary>
 internal sealed class HomeCaller(SimulatedClient client)
 {
@@ -16,15 +16,16 @@ internal sealed class HomeCaller(SimulatedClient client)
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
     private VirtualNode? _node;
     /// <summary>
-    /// The node that did not answer the last attempt. The next attempt avoids it, because a wiped node never answers.
+    /// The node that did not answer the last attempt. The next attempt avoids this node, because a node whose disk was
+    /// wiped never answers.
     /// </summary>
     private VirtualNode? _silent;
 
     private SimulationRun Run => client.Run;
 
     /// <summary>
-    /// Returns the response, or a permanent refusal of the lease, the token or the session. The reply is lost if
-    /// neither arrives in time.
+    /// Retries the request until it succeeds or fails permanently because the lease, lock, token or session is no
+    /// longer valid. Returns a lost reply if neither happens within <c>TimeLimit</c>.
     /// </summary>
     public async Task<Reply<T>> RepeatAsync<T>(string name, Action<VirtualNode, GroupId, Action<Reply<T>>> request,
         TimeSpan? attemptTime = null)

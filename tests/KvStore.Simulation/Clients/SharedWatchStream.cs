@@ -9,10 +9,10 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Clients;
 
 /// <summary>
-/// Several watches on one stream to a random node. It drives a <see cref="ProgressSequencer"/> as the server's etcd
-/// watch stream does: the caller prepares one request at a time, and <see cref="DeliverAsync"/> applies the prepared
-/// requests and sends all responses. The check receives a progress notification as a bookmark of every confirmed watch,
-/// so it reports any event that is missing, late or early.
+/// Runs several watches on one stream to a random node, and drives a <see cref="ProgressSequencer"/> as the server's
+/// etcd watch stream does. The caller prepares one request at a time. <see cref="DeliverAsync"/> applies the prepared
+/// requests and sends all responses. Each progress notification is passed to <c>WatchCheck</c> as a bookmark for every
+/// confirmed watch, so that the check detects missing, late and early events.
 /// </summary>
 internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor range, WatchCheck check)
 {
@@ -197,7 +197,9 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
         }
     }
 
-    /// <summary>One watch of the stream. The node's watch and its sequencing state are set on confirmation.</summary>
+    /// <summary>
+    /// One watch of the stream. <c>Watch</c> and <c>Sequenced</c> are null until the node has confirmed the watch.
+    /// </summary>
     private sealed class Member(WatchLeg leg, Queue<Member> ready) : IWatchSink
     {
         public WatchLeg Leg => leg;

@@ -45,15 +45,20 @@ internal sealed class SimulatedClient
     public ClientMap Map { get; }
 
     /// <summary>
-    /// How long both the client and the node wait for one attempt of a write. Null gives short, random times, which
-    /// provoke retries.
+    /// How long both the client and the node wait for one attempt of a write. If null, each attempt gets a short random
+    /// timeout, which provokes retries.
     /// </summary>
     public TimeSpan? WriteTimeout { get; init; }
 
-    /// <summary>A client without sessions does not retry a write of unknown outcome.</summary>
+    /// <summary>
+    /// Whether the client writes under a session. A client without sessions does not retry a write of unknown outcome.
+    /// </summary>
     public bool UsesSessions { get; }
 
-    /// <summary>The client's number in the history. It changes after each operation of unknown outcome.</summary>
+    /// <summary>
+    /// The number that identifies this client in the history for the linearizability check. The client takes a new
+    /// number after each operation of unknown outcome.
+    /// </summary>
     public int HistoryNumber { get; private set; }
 
     /// <summary>Whether the workload must stop.</summary>
@@ -81,8 +86,8 @@ internal sealed class SimulatedClient
                 if (reply.Answer.Status == CommandStatus.SessionExpired)
                 {
                     _sessions.Remove(session.Group);
-                    // Range moves often make sessions expire. If no attempt can have been applied, the SDK opens a new
-                    // session and retries.
+                    // Range moves often make sessions expire. If no earlier attempt can have been applied, retry with a
+                    // new session, as the SDK does.
                     if (_run.Options.MovesRanges && !ambiguous && _run.Cluster.Clock.Now < since + TimeLimit)
                         return await WriteAsync(key, command);
                     return new WriteOutcome(WriteKnowledge.Unknown, default);
@@ -228,7 +233,10 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>Reads as the server's batched reads do, which fetch all values together.</summary>
+    /// <summary>
+    /// Reads a key through <c>ReadRangeAsync</c>, as the server does for a batch of gets. The read fails if the range's
+    /// revision changes while it runs.
+    /// </summary>
     private static ValueTask<GetAnswer> GetTogetherAsync(VirtualNode node, RangeRoute route, byte[] key,
         ReadConsistency consistency, TimeSpan maxStaleness) =>
         node.Node.Reads.ReadRangeAsync(route, consistency, maxStaleness, (node.Life, Key: key), static (owned, query) =>

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace KvStore.Simulation.CommandLine;
 
-/// <summary>The sums over all runs of one invocation.</summary>
+/// <summary>Accumulates the statistics of all runs in one invocation of the simulator.</summary>
 internal sealed class Totals
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();

@@ -1,7 +1,8 @@
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// A violation that a check of a simulated group has found, as opposed to an assertion of the product.
+/// Thrown when a check of a simulated Raft group finds a violation. A failed assertion in the production code throws
+/// <c>InvariantViolationException</c> instead.
 /// </summary>
 internal sealed class ConsensusViolationException(string message) : Exception(message);
 

@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// Checks each replica's contract after every step. No message depends on state that is not durable, every leader has
-/// its votes, every commit has its quorum, and each index has one configuration. An isolated leader or one with a
-/// stalled disk steps down, and all limits hold.
+/// Checks after every step that each replica obeys the rules of the Raft implementation. No message may depend on state
+/// that is not durable. Every leader must have a majority of votes, and every commit must have a quorum. All replicas
+/// must agree on the configuration at each index, and must respect their size limits.
 /// </summary>
 internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedReplica> replicas)
 {
@@ -107,7 +107,7 @@ internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedRe
         var node = replica.Node;
         if (commit < node.FirstIndex.Previous || commit == LogIndex.None) return;
         var configuration = node.ConfigurationAt(commit);
-        // A replica that joins knows no members before the first change in its log or its first snapshot.
+        // A joining replica has an empty configuration until it receives its first membership change or snapshot.
         if (configuration.Equals(Configuration.Empty) && !replica.HasInstalledSnapshot) return;
         if (!_configurations.TryAdd(commit, configuration))
             Check.That(_configurations[commit].Equals(configuration),

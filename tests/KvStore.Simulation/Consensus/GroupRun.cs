@@ -3,16 +3,17 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// Runs one seed of a standalone Raft group, with membership changes and limits of a few hundred bytes. It has hundreds
-/// of elections in the time that one run of a whole cluster takes.
+/// Runs one seed of a standalone Raft group, with membership changes and with message and buffer limits of a few
+/// hundred bytes. Such groups go through hundreds of elections in the time that one simulation of a whole cluster
+/// takes.
 /// </summary>
 internal static class GroupRun
 {
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="ConsensusViolationException">A check found a violation.</exception> <exception
-    /// cref="NoProgressException">The healed group made no progress.</exception> <exception
-    /// cref="InvariantViolationException">An assertion of the product failed.</exception>
+    /// <exception cref="ConsensusViolationException">A check found a violation.</exception>
+    /// <exception cref="NoProgressException">The group made no progress after the faults had ended.</exception>
+    /// <exception cref="InvariantViolationException">An assertion in the production code failed.</exception>
     public static RandomCluster Run(string kind, int seed)
     {
         var cluster = new RandomCluster(seed, RandomFaults.Kinds[kind]);

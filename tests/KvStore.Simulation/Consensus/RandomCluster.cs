@@ -4,8 +4,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// One group on one virtual clock whose network, disks, crashes, pauses and clients follow one seed. Every step is
-/// checked from outside by <see cref="SafetyChecker"/>, <see cref="ContractChecker"/> and <see cref="LeaderWatch"/>.
+/// Simulates one Raft group on a virtual clock. One seed determines the behaviour of the network, the disks and the
+/// clients, and all crashes and pauses. <see cref="SafetyChecker"/>, <see cref="ContractChecker"/> and
+/// <see cref="LeaderWatch"/> check every step.
 /// </summary>
 internal sealed class RandomCluster
 {
@@ -79,8 +80,8 @@ internal sealed class RandomCluster
     }
 
     /// <summary>
-    /// Ends all faults, on all replicas or on a majority. Every live voter must then commit and apply a new entry
-    /// within ten seconds.
+    /// Ends all faults and restarts the crashed replicas. With <c>HealMajorityOnly</c>, a minority stays down instead.
+    /// Every live voter must then commit and apply a new entry within ten seconds.
     /// </summary>
     public void HealAndRequireProgress()
     {

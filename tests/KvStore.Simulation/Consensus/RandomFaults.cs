@@ -1,6 +1,10 @@
 namespace KvStore.Simulation.Consensus;
 
-/// <summary>The setup of a random run, and the probability of each fault per step and replica or per message.</summary>
+/// <summary>
+/// The settings of a <c>RandomCluster</c> run and the probabilities of its faults. Message faults have a probability
+/// per message. Most others have a probability per step, which applies to each replica if the fault affects a single
+/// replica.
+/// </summary>
 internal sealed record RandomFaults
 {
     public int Voters { get; init; } = 3;
@@ -37,8 +41,8 @@ internal sealed record RandomFaults
     public double IsolateLeader { get; init; }
 
     /// <summary>
-    /// How often clients propose. This is not a fault, but it affects elections, because a disconnected replica
-    /// cannot win one after its log has fallen behind.
+    /// The probability that a client proposes an entry. Proposals are not faults, but they affect elections, because a
+    /// disconnected replica cannot win an election once its log has fallen behind.
     /// </summary>
     public double Propose { get; init; } = 0.3;
     public double Read { get; init; } = 0.05;

@@ -4,7 +4,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Consensus;
 
 /// <summary>
-/// A host of one <see cref="RaftNode"/> whose disk writes are queued until the test lets them happen.
+/// Hosts one <see cref="RaftNode"/>. The node's disk writes are queued, and become durable only when the test calls
+/// <c>Sync</c>.
 /// </summary>
 internal sealed class SimulatedReplica
 {

@@ -5,9 +5,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Compares the answers to writes with the history that the replicas have stored. A transaction applies exactly the
-/// branch that it reports, once, at one revision per range, and on top of the values that it reports as replaced. A
-/// refused transaction applies nothing, and one of unknown outcome applies one whole branch or nothing.
+/// Compares the responses to writes with the history that the replicas have stored. An acknowledged transaction must
+/// apply exactly the branch that it reports, once, and at one revision per range. The previous values that it reports
+/// must be the values that it overwrote. A refused transaction must apply nothing. A transaction of unknown outcome
+/// must apply one whole branch or nothing.
 /// </summary>
 internal sealed class AtomicWritesCheck(Findings findings, CommittedWrites log)
 {

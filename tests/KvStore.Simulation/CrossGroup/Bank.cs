@@ -32,7 +32,8 @@ internal sealed class Bank(string label, int accountsPerRange, Findings findings
         Steps.Put(account, (BalanceOf(value) + amount).ToString(CultureInfo.InvariantCulture));
 
     /// <summary>
-    /// Checks that the balances in a state add up to zero. A null state could not be read, and passes the check.
+    /// Checks that the balances in <paramref name="state"/> add up to zero. Pass null if the state could not be read,
+    /// in which case the check passes.
     /// </summary>
     public void Audit(string source, IEnumerable<KeyValuePair<string, string>>? state)
     {

@@ -4,8 +4,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Plain puts, plain deletes and transactions on a few keys in all ranges, without reading them first. Both branches of
-/// a transaction write, so a repeated or partial commit always shows in the history.
+/// A workload of plain puts, plain deletes and transactions that write a few keys in all ranges without reading them
+/// first. Both branches of each transaction write, so a repeated or partial commit always shows in the history.
 /// </summary>
 internal sealed class BlindWrites(IReadOnlyList<string> prefixes, int keysPerPrefix)
 {

@@ -5,8 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// In the healed cluster, several clients write the same keys and name them in different orders. Each client must
-/// finish soon. Under faults a deadlock would go unnoticed, because the deadlines of the requests resolve it.
+/// Checks for deadlock and starvation after all faults have ended. Several clients run transactions that write the same
+/// keys in different orders, and all clients must finish within <c>TimeMax</c>. During faults a deadlock would go
+/// unnoticed, because request deadlines resolve it.
 /// </summary>
 internal sealed class ContentionCheck(SimulationRun run)
 {
@@ -22,9 +23,9 @@ internal sealed class ContentionCheck(SimulationRun run)
     private TimeSpan TimeMax => TimeSpan.FromSeconds(run.Options.HasRegions ? 28 : 8);
 
     /// <summary>
-    /// The clients' write timeout, which is that of the SDK in a cluster with regions. There, a transaction waits for
-    /// seconds behind those of other clients. A client that gave up sooner would never see a result and would only
-    /// lengthen the queue.
+    /// The clients' write timeout. Without regions it is null, which selects short random timeouts. With regions the
+    /// clients use the SDK's default of 10 s, because a transaction waits for seconds behind other clients'
+    /// transactions. A client that gave up sooner would never see a result and would only lengthen the queue.
     /// </summary>
     private TimeSpan? WriteTimeout => run.Options.HasRegions ? TimeSpan.FromSeconds(10) : null;
 

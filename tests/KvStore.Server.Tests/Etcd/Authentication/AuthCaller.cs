@@ -39,7 +39,10 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
     public async Task<AuthCaller> SignInAsync(string name, string? password = null) => new(connection,
         (await Auth.AuthenticateAsync(new() { Name = name, Password = password ?? $"{name}-pw" })).Token);
 
-    /// <summary>Adds root, and the users "ann" and "bob" who may use their own folders, and enables Auth.</summary>
+    /// <summary>
+    /// Adds the users "root", "ann" and "bob", and enables etcd authentication. Ann may use the keys under "ann/", and
+    /// Bob the keys under "bob/".
+    /// </summary>
     public async Task EnableAsync()
     {
         foreach (var name in (string[])["root", "ann", "bob"])

@@ -11,7 +11,10 @@ using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.Etcd.Authentication;
 
-/// <summary>The users of etcd keyspaces in a cluster that has neither TLS nor users of its own.</summary>
+/// <summary>
+/// Tests etcd authentication in a cluster that has no TLS and no cluster-wide users. The only users belong to an etcd
+/// keyspace.
+/// </summary>
 public sealed class OpenClusterAuthTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using KvStore.Server.Tests.Access;
 
 namespace KvStore.Server.Tests.Etcd.Authentication;
 
-/// <summary>The steps that the manual gives for etcd clients without a certificate.</summary>
+/// <summary>Follows the manual's steps for etcd clients that sign in with a password and have no certificate.</summary>
 public sealed class PasswordOnlyTests : IAsyncLifetime
 {
     private readonly UserCluster _cluster = new();

@@ -12,7 +12,10 @@ using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.Etcd.Authentication;
 
-/// <summary>The users of the keyspace "blue" in a cluster with its own users. One of the two nodes relays.</summary>
+/// <summary>
+/// Tests the etcd users of the keyspace "blue" in a cluster that also has cluster-wide users. One of the two nodes has
+/// no replica of the keyspace and relays requests to the other.
+/// </summary>
 public sealed class SecuredClusterAuthTests : IAsyncLifetime
 {
     private readonly UserCluster _cluster = new();
@@ -66,7 +69,8 @@ public sealed class SecuredClusterAuthTests : IAsyncLifetime
 
         for (var node = 0; node < 2; node++)
         {
-            // The keyspace "etcd" and the cluster each have their own user root, with the same password.
+            // A token of the keyspace "blue" must not be valid elsewhere, although the keyspace "etcd" and the cluster
+            // each have a user named root with the same password.
             var other = new AuthCaller(_cluster.Dial(null, node), root.Token);
             await RefusedAsync(EtcdError.InvalidAuthToken, other.Data.PutAsync("k"));
             await RefusedAsync(EtcdError.InvalidAuthToken, other.Data.GrantAsync());

@@ -10,8 +10,8 @@ using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 namespace KvStore.Server.Tests.Etcd.Data;
 
 /// <summary>
-/// The etcd API has the permissions of the native one. Only one of the two nodes has a replica of the keyspace, so each
-/// test also passes through the relay.
+/// Tests that the etcd API enforces the same permissions as the native API. Only one of the two nodes has a replica of
+/// the keyspace, so each test also covers requests that the other node relays.
 /// </summary>
 public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
@@ -136,7 +136,8 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         var own = await tenant.Maintenance.StatusAsync(new(), Patient);
         Assert.True(own is { Header.Revision: > 0, DbSize: > 0, RaftIndex: > 0 }, own.ToString());
 
-        // Health checks and version checks use these two calls, so they succeed.
+        // Status and Alarm succeed even for a user without access to the keyspace, because health checks and version
+        // checks use them. The responses hide the keyspace's revision and size.
         var status = await neighbour.Maintenance.StatusAsync(new(), Patient);
         Assert.Equal(own.Version, status.Version);
         Assert.True(status is { Header.Revision: 0, DbSize: 0, DbSizeInUse: 0, RaftIndex: 0, RaftAppliedIndex: 0 },

@@ -15,7 +15,10 @@ internal sealed class EtcdCaller(CallInvoker invoker)
     public Maintenance.MaintenanceClient Maintenance { get; } = new(invoker);
     public KvStore.Etcd.V3.Cluster.ClusterClient Cluster { get; } = new(invoker);
 
-    /// <summary>A deadline that outlasts a busy machine. Without one, the server allows ten seconds.</summary>
+    /// <summary>
+    /// Call options with a deadline that is long enough for a busy machine. The server allows only ten seconds for a
+    /// call that has no deadline.
+    /// </summary>
     public static CallOptions Patient => new(deadline: DateTime.UtcNow + Patiently.Limit);
 
     public static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);

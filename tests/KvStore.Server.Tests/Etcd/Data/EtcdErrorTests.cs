@@ -7,7 +7,10 @@ using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 
 namespace KvStore.Server.Tests.Etcd.Data;
 
-/// <summary>The errors of etcd's table that need no users. Clients match their codes and texts exactly.</summary>
+/// <summary>
+/// Tests the standard etcd errors that can occur without authentication. etcd clients match the status codes and
+/// messages of these errors exactly.
+/// </summary>
 public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     private const string Compacted = "mvcc: required revision has been compacted";
@@ -119,7 +122,8 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     [Fact]
     public async Task Context_deadline_exceeded()
     {
-        // The gRPC client has no deadline, so only the server can report one.
+        // The timeout is sent as a raw header and the gRPC client has no deadline, so the error must come from the
+        // server.
         using var http = new HttpClient { DefaultRequestHeaders = { { "grpc-timeout", "1n" } } };
         using var channel = GrpcChannel.ForAddress(node.Node.Endpoint, new GrpcChannelOptions { HttpClient = http });
 

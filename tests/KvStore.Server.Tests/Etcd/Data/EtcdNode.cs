@@ -17,8 +17,8 @@ public sealed class EtcdNode : IAsyncLifetime
         GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions { MaxReceiveMessageSize = null });
 
     /// <summary>
-    /// A leader steps down when its disk stalls. With these timeouts, a call that its client does not retry waits for
-    /// the next election instead of failing.
+    /// Returns the options with longer Raft timeouts. A leader steps down when its disk stalls. With these timeouts, a
+    /// call then waits for the next election instead of failing, which matters for clients that do not retry.
     /// </summary>
     public static KvStoreServerOptions WithLongTimeouts(KvStoreServerOptions options) => options with
     {

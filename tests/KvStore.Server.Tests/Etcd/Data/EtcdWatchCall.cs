@@ -12,7 +12,7 @@ internal sealed class EtcdWatchCall(AsyncDuplexStreamingCall<WatchRequest, Watch
     public Task SendAsync(WatchCreateRequest create) =>
         call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create });
 
-    /// <summary>Returns the next response, which must be the confirmation or the refusal.</summary>
+    /// <summary>Requests a watch and returns the next response, which must confirm or refuse the watch.</summary>
     public async Task<WatchResponse> CreateAsync(WatchCreateRequest create)
     {
         await SendAsync(create);

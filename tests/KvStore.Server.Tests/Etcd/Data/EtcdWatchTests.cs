@@ -76,8 +76,8 @@ public sealed class EtcdWatchTests(EtcdNode node) : IClassFixture<EtcdNode>, IDi
     }
 
     /// <summary>
-    /// Some clients resume a watch after the revision in a response header, so that revision must be lower than that of
-    /// every unsent event.
+    /// Some clients resume a watch after the revision in a response header. The header's revision must therefore be
+    /// lower than the revision of every event that has not been sent yet.
     /// </summary>
     [Fact]
     public async Task The_header_of_a_watch_that_catches_up_stays_below_the_next_event()
