@@ -7,7 +7,10 @@ using KvStore.Client;
 
 namespace KvStore.Bench;
 
-/// <summary>The loads on realistic data with which <c>tools/dev/profile</c> records the compiler's profile.</summary>
+/// <summary>
+/// The loads on realistic data that <c>tools/dev/profile</c> runs to record a profile for profile-guided optimization
+/// (PGO) of the native build.
+/// </summary>
 internal static class TrainingLoad
 {
     public const string Usage = """

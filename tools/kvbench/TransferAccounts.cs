@@ -9,7 +9,8 @@ namespace KvStore.Bench;
 internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<BalanceChange[], ValueTask<bool>> commit)
 {
     /// <summary>
-    /// Each caller has a key in each of the four ranges. Callers use different pairs of them, which spreads the load.
+    /// Each caller owns one key in each of the four ranges, and uses two of these keys as its accounts. The pair of
+    /// ranges varies by caller, which spreads the load.
     /// </summary>
     public const int KeysPerCaller = 4;
 

@@ -13,7 +13,9 @@ internal sealed class AssemblyIndex : IDisposable
     {
     }
 
-    /// <summary>If several assemblies have the same name, the first one is used.</summary>
+    /// <summary>
+    /// Indexes the assemblies in the folders. If several assemblies have the same file name, the first is used.
+    /// </summary>
     public static AssemblyIndex Open(IEnumerable<string> folders)
     {
         var index = new AssemblyIndex();

@@ -26,8 +26,8 @@ internal sealed record CountedMethod(string Name, string Signature, int IlSize, 
     }
 
     /// <summary>
-    /// Keeps each method's record with the highest counts, across processes and generic instantiations. The result is
-    /// sorted by name.
+    /// A method has one record per process and generic instantiation. This keeps only the record with the highest total
+    /// count, and sorts the result by method name.
     /// </summary>
     public static IEnumerable<CountedMethod> Merge(IEnumerable<CountedMethod> methods) => methods
         .Where(method => method.Total >= CountMin)

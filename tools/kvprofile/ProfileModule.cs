@@ -7,9 +7,9 @@ using System.Reflection.PortableExecutable;
 namespace KvStore.Profile;
 
 /// <summary>
-/// A profile in the MIBC 1.0 format that the native compiler reads, which is an assembly whose methods never run.
-/// <c>AssemblyDictionary</c> lists one method per assembly. That method's instructions load the token of each profiled
-/// method, followed by its probes.
+/// A profile in the MIBC 1.0 format that the native compiler reads. The format is an assembly whose methods hold data
+/// and never run. There is one such method per profiled assembly, and its IL loads the token of each profiled method,
+/// followed by that method's probes. The method <c>AssemblyDictionary</c> lists these per-assembly methods.
 /// </summary>
 internal sealed class ProfileModule
 {
@@ -100,7 +100,8 @@ internal sealed class ProfileModule
         _noArguments, _bodies.AddMethodBody(il), default);
 
     /// <summary>
-    /// The name of an explicit interface implementation contains dots, so this chooses the longest type name that has a
+    /// Finds the definition of a counted method by splitting its full name into a type name and a method name. The name
+    /// of an explicit interface implementation itself contains dots, so this chooses the longest type name that has a
     /// matching method.
     /// </summary>
     private (TypeName Name, DefinedType Type, MethodDefinition Method)? Find(CountedMethod counted)

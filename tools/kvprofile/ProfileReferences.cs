@@ -56,7 +56,8 @@ internal sealed class ProfileReferences
     }
 
     /// <summary>
-    /// Returns a reference to a method. A generic method gets the instantiation that reference types share.
+    /// Returns a reference to a method. A generic method is instantiated with <c>System.__Canon</c>, the placeholder
+    /// for code that all reference types share.
     /// </summary>
     public EntityHandle Method(TypeName name, DefinedType type, MethodDefinition method)
     {

@@ -10,10 +10,15 @@ using KvStore.Etcd.V3;
 
 namespace KvStore.Bench.Stores;
 
-/// <summary>etcd, or another store with its API. Unary calls go to the endpoints in turn.</summary>
+/// <summary>
+/// An etcd API client for etcd or a compatible store. Unary calls are sent to the endpoints round-robin.
+/// </summary>
 internal sealed class EtcdStore : IStore, IDisposable
 {
-    /// <summary>The largest database that etcd recommends. The default of 2 GiB would fill up with history.</summary>
+    /// <summary>
+    /// etcd's storage quota, set to the largest size that etcd recommends. The default of 2 GiB would fill up with
+    /// history.
+    /// </summary>
     public const long QuotaBytes = 8L << 30;
 
     private const int PutsPerFillingCall = 128, FillingCallers = 16, KeysPerDeletion = 1000;
@@ -43,8 +48,8 @@ internal sealed class EtcdStore : IStore, IDisposable
     public string Name => "etcd";
 
     /// <summary>
-    /// Measures a new cluster, and returns the text for the table. A failure of etcd becomes that text, so that it does
-    /// not discard KvStore's result.
+    /// Starts a new etcd cluster, runs <paramref name="measure"/> on it, and returns the text for the etcd column of
+    /// the result table. If etcd fails, the text is the error message, so that KvStore's result is still printed.
     /// </summary>
     public static async Task<string> DescribeAsync(Workspace workspace,
         Func<EtcdStore, ReferenceCluster, Task<string>> measure)
@@ -101,7 +106,9 @@ internal sealed class EtcdStore : IStore, IDisposable
             (numbers, token) => PutAllAsync(
                 numbers.Select(number => new KvLoadEntry(keys[number], RandomValues.Create(valueBytes))), token));
 
-    /// <summary>One deletion of 300,000 keys can exceed etcd's request timeout.</summary>
+    /// <summary>
+    /// Deletes the keys in batches, because a single DeleteRange of 300,000 keys can exceed etcd's request timeout.
+    /// </summary>
     public async Task DeleteIntervalAsync(NumberedKeys keys, CancellationToken cancellationToken)
     {
         for (var first = 0; first < keys.Count; first += KeysPerDeletion)

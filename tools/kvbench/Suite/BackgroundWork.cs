@@ -17,7 +17,7 @@ internal static class BackgroundWork
             await Task.Delay(Interval, workspace.Interrupted);
             if (servers.CpuTime() - before > IdleCoresMax * Interval) continue;
             if (servers is not LocalCluster cluster) return;
-            // Earlier releases neither compress nor have the metric.
+            // Earlier releases do not compress log files and lack this metric, so they have nothing pending.
             var pending = await NodeMetrics.ReadAsync(workspace, cluster.Nodes().Count(),
                 "kvstore_log_compression_pending_bytes", cluster.BasePort);
             if (pending.All(series => series.Value == 0)) return;

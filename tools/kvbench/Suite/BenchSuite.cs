@@ -16,7 +16,9 @@ namespace KvStore.Bench.Suite;
 /// <summary>Runs the benchmark that <c>tools/bench</c> asks for, and stops its clusters when interrupted.</summary>
 internal static class BenchSuite
 {
-    /// <exception cref="BenchException">A cluster could not be measured, or a floor was missed.</exception>
+    /// <exception cref="BenchException">
+    /// A cluster could not be measured, or a result missed its performance floor (see <c>Floors</c>).
+    /// </exception>
     public static void Run(Checkout checkout, SuiteOptions options, TextWriter output)
     {
         using var interrupted = new CancellationTokenSource();

@@ -3,7 +3,10 @@ namespace KvStore.Bench.Suite;
 /// <summary>The built programs of one checkout.</summary>
 internal sealed record Checkout(string Root)
 {
-    /// <summary>As in <c>tools/lib.sh</c>, this selects the output of <c>dotnet build</c>.</summary>
+    /// <summary>
+    /// Whether to run the programs that <c>dotnet build</c> produced for the solution. <c>tools/lib.sh</c> reads the
+    /// same environment variable.
+    /// </summary>
     private static readonly bool UsesSolution = Environment.GetEnvironmentVariable("KV_PROGRAMS") == "solution";
 
     public string Name => Path.GetFileName(Path.TrimEndingDirectorySeparator(Root));

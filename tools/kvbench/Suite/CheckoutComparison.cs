@@ -23,7 +23,9 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 
     private readonly record struct Load(string Target, string Operation, int Callers);
 
-    /// <exception cref="BenchException">A load needs more than <see cref="RatioMax"/> times the CPU time.</exception>
+    /// <exception cref="BenchException">
+    /// A load needs more than <see cref="RatioMax"/> times as much CPU time on this checkout as on the other checkout.
+    /// </exception>
     public void Run(TextWriter output)
     {
         var regressions = Compare(output).FindAll(load => load.Ratio > RatioMax)
@@ -33,7 +35,10 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
                 + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
     }
 
-    /// <summary>Measures the rows of a <see cref="TargetTable"/> against the checkout of <c>--against</c>.</summary>
+    /// <summary>
+    /// Compares this checkout's CPU time with the checkout named by <c>--against</c>, and returns the results as rows
+    /// of a <see cref="TargetTable"/>.
+    /// </summary>
     /// <param name="operations">The operations to measure, or null for puts and gets.</param>
     /// <param name="prepare">Changes this checkout's cluster before the first measurement.</param>
     public static List<TargetResult> AgainstTarget(Workspace workspace, int pairs, double ratioMax,

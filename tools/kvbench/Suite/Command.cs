@@ -14,7 +14,7 @@ internal sealed class Command(string program, params IEnumerable<object> argumen
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
         };
-        // These variables are meant for the user's own clusters.
+        // Do not pass on KVCTL_ variables, because they configure access to the user's own clusters.
         foreach (var name in start.Environment.Keys.Where(key => key.StartsWith("KVCTL_", StringComparison.Ordinal))
             .ToList())
             start.Environment.Remove(name);

@@ -38,7 +38,8 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
             _measurements.Run(ours.Target("session"), operation, callers);
             _measurements.Run(ours.Target("unary"), operation, callers);
             if (dotNext is not null) _measurements.Run(dotNext.AwaitLeader(), operation, callers);
-            // This keeps as many puts in flight on etcd as the callers do on KvStore.
+            // Also measure etcd with 64 puts per transaction and fewer callers, so that it has as many puts in flight
+            // as KvStore.
             if (etcd is not null && operation == "put" && callers >= Loads.PutsPerTransaction)
                 _measurements.Run(etcd, "txn64", callers / Loads.PutsPerTransaction);
         }

@@ -10,7 +10,10 @@ internal sealed partial class LoadDriver
 {
     private const int InFlightMax = 1024;
 
-    /// <summary>Shorter sleeps would take CPU time from the nodes, which share the machine.</summary>
+    /// <summary>
+    /// The shortest sleep between calls in an open loop. Shorter sleeps would take CPU time from the nodes, which share
+    /// the machine.
+    /// </summary>
     private static readonly TimeSpan SleepMin = TimeSpan.FromMicroseconds(200);
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(10);
 
@@ -21,7 +24,9 @@ internal sealed partial class LoadDriver
 
     private LoadDriver(Func<int, ValueTask> operation) => _operation = operation;
 
-    /// <summary>Each caller starts its next operation when the last one has returned.</summary>
+    /// <summary>
+    /// Runs a closed loop: each caller starts its next operation when its previous operation has returned.
+    /// </summary>
     public static Task<LoadResult> RunClosedAsync(Func<ValueTask> operation, int callers, Task end) =>
         RunClosedAsync(_ => operation(), callers, end);
 
@@ -104,7 +109,10 @@ internal sealed partial class LoadDriver
         _latencies.Microseconds(0.99) / 1000, _latencies.Microseconds(0.999) / 1000,
         _latencies.Microseconds(1) / 1000, _fault);
 
-    /// <summary>.NET sleeps for whole milliseconds, which is as long as a typical operation takes.</summary>
+    /// <summary>
+    /// Sleeps with microsecond resolution. <c>Thread.Sleep</c> takes whole milliseconds, and a typical operation lasts
+    /// only about one millisecond.
+    /// </summary>
     [LibraryImport("libc", EntryPoint = "usleep")]
     private static partial int Sleep(uint microseconds);
 }

@@ -65,7 +65,10 @@ internal sealed class LocalCluster : IServers, IDisposable
     public static LocalCluster StartSingle(Workspace workspace, int port, Dictionary<string, object> settings) =>
         StartWith(workspace, port, settings, "--nodes", 1);
 
-    /// <summary>Starts a cluster with further options of <c>kvctl local up</c>, and leaves its leaders alone.</summary>
+    /// <summary>
+    /// Starts a cluster with additional options for <c>kvctl local up</c>. Unlike <c>Start</c>, it does not transfer
+    /// any leadership.
+    /// </summary>
     public static LocalCluster StartWith(Workspace workspace, int port, Dictionary<string, object> settings,
         params object[] options)
     {
@@ -108,7 +111,10 @@ internal sealed class LocalCluster : IServers, IDisposable
 
     public Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);
 
-    /// <summary>The cost of an operation depends on which nodes lead, so every run uses the same placement.</summary>
+    /// <summary>
+    /// Transfers the leadership of groups until it matches the placement. The cost of an operation depends on which
+    /// nodes lead, so runs are comparable only with the same placement.
+    /// </summary>
     public void PlaceLeaders(LeaderPlacement placement)
     {
         var lastError = "";

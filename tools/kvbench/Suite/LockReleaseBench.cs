@@ -5,8 +5,9 @@ using KvStore.Client.Transactions;
 namespace KvStore.Bench.Suite;
 
 /// <summary>
-/// Kills the leader of the coordinating group while transactions are open, stops their callers, and measures how long
-/// plain puts to their keys then take. Another node leads the second group, so only a key lock can delay a put there.
+/// Kills the leader of the coordinating group while transactions across two groups are open, stops their callers, and
+/// measures how long plain puts to their keys then take. The leader of the other group is on a surviving node, so only
+/// a key lock can delay a put in that group.
 /// </summary>
 internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints, CancellationToken interrupted)
 {
@@ -15,8 +16,8 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
     private static readonly TimeSpan LoadTime = TimeSpan.FromSeconds(0.5);
 
     /// <summary>
-    /// A put that takes longer has waited for a key lock. Such a wait includes an election, which always exceeds this
-    /// time.
+    /// A put that takes longer than this is counted as having waited for a key lock. The lock is released only after an
+    /// election, which always takes longer than this.
     /// </summary>
     private static readonly TimeSpan UnlockedPutMax = TimeSpan.FromMilliseconds(150);
 

@@ -24,7 +24,9 @@ internal sealed class MeasuredLoad(IServers servers, Func<int, ValueTask> operat
 
     public double Median(Func<LoadResult, double> figure) => BenchTable.Median(_rounds.Select(figure));
 
-    /// <summary>Returns the median of the rounds' ratios.</summary>
+    /// <summary>
+    /// Divides the figure of each round by the baseline's figure in the same round, and returns the median ratio.
+    /// </summary>
     public double RatioTo(MeasuredLoad baseline, Func<LoadResult, double> figure) =>
         BenchTable.Median(_rounds.Zip(baseline._rounds, (ours, theirs) => figure(ours) / figure(theirs)));
 

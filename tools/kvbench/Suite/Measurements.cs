@@ -6,8 +6,8 @@ namespace KvStore.Bench.Suite;
 /// <summary>Runs each measurement in a new load generator process, and collects the results in a table.</summary>
 internal sealed class Measurements(Workspace workspace)
 {
-    // The sizes of generation 0, in hexadecimal, with which the load generator is fastest for both stores: 16 MiB when
-    // a request carries many operations, and 128 MiB when it carries one.
+    // The load generator's GC generation 0 size, in hexadecimal. These sizes are fastest with both KvStore and etcd: 16
+    // MiB when a request carries many operations, and 128 MiB when it carries a single operation.
     private const string BatchedGen0 = "1000000", UnaryGen0 = "8000000";
     private const int QuietSectorsMax = 256, QuietPollsMax = 60;
     private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(0.5);
@@ -21,7 +21,7 @@ internal sealed class Measurements(Workspace workspace)
         "--warm-up-seconds", options.WarmUpSeconds,
     ];
 
-    /// <summary>A measurement that fails is reported and left out of the table.</summary>
+    /// <summary>Runs one measurement and adds it to the table. A failed measurement is logged and left out.</summary>
     public void Run(string[] target, string operation, int callers, string phase = "")
     {
         if (Measure(target, operation, callers) is not { } result) return;
@@ -49,7 +49,10 @@ internal sealed class Measurements(Workspace workspace)
         return JsonNode.Parse(output);
     }
 
-    /// <summary>A cluster defers some writes until it is idle. They must not slow down the next measurement.</summary>
+    /// <summary>
+    /// Waits until the machine's disks are almost idle. A cluster defers some writes until its load stops, and those
+    /// writes would slow down the next measurement.
+    /// </summary>
     public void AwaitQuietDisk()
     {
         for (var poll = 0; poll < QuietPollsMax; poll++)

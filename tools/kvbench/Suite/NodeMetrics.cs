@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>Reads the metrics of a local cluster, by default the one on the base port.</summary>
+/// <summary>Reads the metrics of a local cluster, by default the cluster at <c>SuiteOptions.BasePort</c>.</summary>
 internal static class NodeMetrics
 {
     private const int HttpPortOffset = 200;
 
     /// <summary>
-    /// Returns each series of a metric, with its labels as printed, from as many nodes as requested, starting at node
-    /// 1.
+    /// Returns each series of a metric from the first <paramref name="nodes"/> nodes. The labels are returned as
+    /// unparsed text.
     /// </summary>
     public static async Task<IEnumerable<(string Labels, double Value)>> ReadAsync(Workspace workspace, int nodes,
         string metric, int? basePort = null)
@@ -26,7 +26,7 @@ internal static class NodeMetrics
             select (line[metric.Length..end], double.Parse(line.AsSpan(end), CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Sums all series of a metric over as many nodes as requested, starting at node 1.</summary>
+    /// <summary>Sums all series of a metric over the first <paramref name="nodes"/> nodes.</summary>
     /// <exception cref="BenchException">The nodes do not have the metric.</exception>
     public static async Task<double> SumAsync(Workspace workspace, int nodes, string metric) =>
         (await ReadAsync(workspace, nodes, metric)).ToList() is { Count: > 0 } all ? all.Sum(series => series.Value)

@@ -1,14 +1,17 @@
 namespace KvStore.Bench.Suite;
 
 /// <summary>The server program of another database.</summary>
-/// <param name="Option">The option that names the program, without its dashes.</param>
-/// <param name="Given">The program that this option names, or null to search the <c>PATH</c>.</param>
+/// <param name="Option">The name of the command-line option that gives the program's path, without its dashes.</param>
+/// <param name="Given">The value of that option, or null to search the <c>PATH</c>.</param>
 /// <param name="Source">Where to get the program.</param>
 internal sealed record PeerProgram(string Name, string Option, string? Given, string Default, string Source)
 {
     public string File => Given ?? Default;
 
-    /// <summary>Returns a text such as "etcd 3.6.0", or null if the peer is not wanted or not installed.</summary>
+    /// <summary>
+    /// Returns the name and version, such as "etcd 3.6.0". Returns null if the program is not installed, or if the
+    /// options exclude other databases.
+    /// </summary>
     /// <exception cref="UsageException">The program that the option names does not run.</exception>
     public string? WantedVersion(SuiteOptions options)
     {

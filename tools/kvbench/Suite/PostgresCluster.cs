@@ -69,7 +69,10 @@ internal sealed class PostgresCluster : IServers, IDisposable
         }
     }
 
-    /// <summary>The servers with their child processes, except for the workers, which may exit at any time.</summary>
+    /// <summary>
+    /// Returns the server processes and their children. Autovacuum and parallel workers are left out, because they may
+    /// exit at any time.
+    /// </summary>
     public IEnumerable<Process> Nodes() =>
         from data in _running
         let server = File.ReadLines($"{data}/postmaster.pid").First()

@@ -107,10 +107,10 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     public int DotNextPort => BasePort + 60;
 
-    /// <summary>The port of the primary. The standbys use the following ones.</summary>
+    /// <summary>The port of the PostgreSQL primary. The standbys use the next higher ports.</summary>
     public int PostgresPort => BasePort + 80;
 
-    /// <summary>The port of the primary. The replicas use the following ones.</summary>
+    /// <summary>The port of the Valkey primary. The replicas use the next higher ports.</summary>
     public int ValkeyPort => BasePort + 90;
 
     public double WarmUpSeconds =>
@@ -182,7 +182,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         return options;
     }
 
-    /// <exception cref="UsageException">The arguments select two benchmarks, or an option of another one.</exception>
+    /// <exception cref="UsageException">
+    /// The arguments select two benchmarks, or include an option that belongs to a different benchmark.
+    /// </exception>
     private static TargetSuite? SelectSuite(string[] args)
     {
         if (Array.Find(TargetSuite.All, each => args.Contains($"--{each.Name}")) is not { } suite)
@@ -200,7 +202,10 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     private static bool IsProductionSetup(SuiteKind kind) =>
         kind is SuiteKind.Ycsb or SuiteKind.Sweep or SuiteKind.Production;
 
-    /// <summary>Returns the benchmark of the production setup that the arguments select, or null.</summary>
+    /// <summary>
+    /// Returns the benchmark that <c>--sweep</c>, <c>--workload</c> or <c>--production</c> selects, or null if none of
+    /// these options is given.
+    /// </summary>
     private static SuiteKind? ProductionKind(string[] args)
     {
         if (Array.Find(["--sweep", "--workload", "--production"], args.Contains) is not { } name) return null;

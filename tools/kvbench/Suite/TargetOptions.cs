@@ -63,7 +63,9 @@ internal sealed class TargetOptions
 
     public TRow[] Rows<TRow>() where TRow : struct, Enum => (TRow[])_rows;
 
-    /// <summary>Describes each size that is below its default and affects a selected row.</summary>
+    /// <summary>
+    /// Describes each numeric option that is set below its full-size default and affects a selected row.
+    /// </summary>
     public IEnumerable<string> Reductions() =>
         from size in _suite.Sizes
         where _sizes[size.Name] < size.Full && (size.Rows.Length == 0 || _rows.Cast<object>()

@@ -10,7 +10,10 @@ namespace KvStore.Bench.Suite;
 
 /// <summary>A benchmark whose rows have targets, with the rows and sizes that its options can select.</summary>
 /// <param name="Name">The option that selects the benchmark, without its dashes.</param>
-/// <param name="Baseline">Help text for <c>--against</c>: its rows and its default. Null if it is unused.</param>
+/// <param name="Baseline">
+/// The help text for <c>--against</c>, which names the rows that use the option and the default baseline. Null if the
+/// benchmark does not accept the option.
+/// </param>
 internal sealed record TargetSuite(SuiteKind Kind, string Name, string[] RowNames, Func<Arguments, Array> TakeRows,
     string? Baseline, TargetSuite.Size[] Sizes)
 {

@@ -4,7 +4,9 @@ namespace KvStore.Bench.Suite;
 
 /// <summary>Measures the rows of a benchmark in turn, and prints each result with its target and verdict.</summary>
 /// <param name="heading">The sentence above the table, which describes the setup.</param>
-/// <param name="reductions">The sizes that are below those which the targets assume.</param>
+/// <param name="reductions">
+/// Descriptions of the options that are set below the full size that the targets assume.
+/// </param>
 internal sealed class TargetTable(string heading, IEnumerable<string> reductions)
 {
     public bool HasEtcdColumn { get; init; }

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Bench.Suite;
 
-/// <summary>Compares a cluster that has TLS and users with a plain one.</summary>
+/// <summary>Compares a cluster that uses TLS and authentication with a cluster that uses neither.</summary>
 internal sealed class TlsComparison(Workspace workspace)
 {
     private readonly Measurements _measurements = new(workspace);

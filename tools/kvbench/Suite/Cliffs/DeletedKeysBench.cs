@@ -4,14 +4,20 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Cliffs;
 
-/// <summary>Compares the nodes' CPU time for the first key of a prefix with and without deleted keys.</summary>
+/// <summary>
+/// Measures the nodes' CPU time to read the first key of a prefix when many deleted keys precede that key, and compares
+/// it with the same read on a prefix without deleted keys.
+/// </summary>
 internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
 {
     private const int Callers = 8, RatioMax = 2, ValueBytes = NumberedKeys.ValueBytes;
 
     private readonly SuiteOptions _options = workspace.Options;
 
-    /// <summary>The key with the number <see cref="NumberedKeys.Count"/> is the only one that is not deleted.</summary>
+    /// <summary>
+    /// The keys of three prefixes: without deletions, deleted one by one, and deleted as an interval. Each prefix also
+    /// gets one last key, numbered <see cref="NumberedKeys.Count"/>, which is not deleted.
+    /// </summary>
     private readonly NumberedKeys _clean = new("job/clean/", 0), _each = new("job/each/", deletedKeys),
         _interval = new("job/interval/", deletedKeys);
 

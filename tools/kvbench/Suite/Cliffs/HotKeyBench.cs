@@ -17,7 +17,7 @@ internal sealed class HotKeyBench(Workspace workspace)
 
     private sealed record Variant(string Name, KvClient[] Clients, KvRunOptions? RunOptions = null);
 
-    /// <param name="Calls">The SDK's calls per operation, or 0 if they were not counted.</param>
+    /// <param name="Calls">The number of SDK calls per operation, or 0 if they were not counted.</param>
     /// <param name="Commands">The log commands per operation, or 0 if they were not counted.</param>
     private sealed record Sample(LoadResult Load, double Calls = 0, double Commands = 0);
 

@@ -9,7 +9,9 @@ namespace KvStore.Bench.Suite.Cliffs;
 
 /// <summary>An operation that all callers repeat on the same keys.</summary>
 /// <param name="Call">Receives the caller's number.</param>
-/// <param name="CountEffects">Returns how many calls took effect. It is null if calls leave nothing behind.</param>
+/// <param name="CountEffects">
+/// Returns how many calls took effect. Null if the calls leave no state that can be counted.
+/// </param>
 /// <param name="Exhausted">Completes when the load must end early. It is null if the load can run forever.</param>
 internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? CountEffects = null,
     Task? Exhausted = null)
@@ -59,7 +61,10 @@ internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? C
             async () => stock - (await client(0).IncrementAsync(setup.Name, 0, setup.Cancellation)).Value);
     }
 
-    /// <summary>Each caller counts its calls in its own field, so the fields add up to all calls.</summary>
+    /// <summary>
+    /// Creates a load that patches one JSON document. Each caller counts its calls in its own field of the document, so
+    /// the sum of the fields is the total number of calls.
+    /// </summary>
     public static async Task<HotKeyLoad> PatchesAsync(HotKeySetup setup)
     {
         const int fields = 32;

@@ -14,28 +14,34 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
     {
     }
 
-    /// <summary>Whether the load calls <c>RunAsync</c> itself, so that it can ask for shared commits.</summary>
+    /// <summary>
+    /// Whether the load runs its transactions with the SDK's <c>RunAsync</c> method. Such a load is also measured with
+    /// <c>KvRunOptions.ShareCommit</c>, which lets concurrent transactions of one client commit together.
+    /// </summary>
     public bool CanShareCommits { get; private init; }
 
-    /// <summary>The target for the p99 as a multiple of the p50, or null if there is none.</summary>
+    /// <summary>The maximum p99 latency as a multiple of the p50 latency, or null for no such target.</summary>
     public int? TailMax { get; private init; }
 
-    /// <summary>The target for the SDK's calls per operation, or null if there is none.</summary>
+    /// <summary>The maximum number of SDK calls per operation, or null for no such target.</summary>
     public int? CallsMax { get; private init; }
 
-    /// <summary>The target for the log commands per operation, or null if there is none.</summary>
+    /// <summary>The maximum number of Raft log commands per operation, or null for no such target.</summary>
     public double? CommandsMax { get; private init; }
 
     /// <summary>Replaces <see cref="SpeedupMin"/> when each caller has its own client.</summary>
     public int? SeparateSpeedupMin { get; private init; }
 
     /// <summary>
-    /// Whether each successful operation first reads the keys in the client. Without shared commits, the callers then
-    /// run one at a time with one round trip each, so together they are at best as fast as a single caller.
+    /// Whether each operation reads the keys into the client before it commits. Without
+    /// <c>KvRunOptions.ShareCommit</c>, the callers then have to take turns, so together they are at best as fast as a
+    /// single caller.
     /// </summary>
     public bool ReadsInClient { get; private init; }
 
-    /// <summary>Creates the same load on etcd from a unique name, or is null if etcd has no equivalent.</summary>
+    /// <summary>
+    /// Creates the equivalent load on etcd, given a unique name for its keys. Null if etcd has no equivalent.
+    /// </summary>
     public Func<EtcdStore, string, HotKeyLoad>? OnEtcd { get; private init; }
 
     public static HotKeyScenario[] Of(CliffRow row) => row switch

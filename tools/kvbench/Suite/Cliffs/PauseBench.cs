@@ -11,7 +11,9 @@ internal sealed class PauseBench(Workspace workspace, TargetOptions cliffs)
     private const int Callers = 64, ValueBytes = 1000, ScanKeys = 10, TargetMilliseconds = 100;
     private const string StallMetric = "kvstore_stall_seconds_total";
 
-    /// <summary>Three replicas, their logs and their history need this multiple of the data on the disk.</summary>
+    /// <summary>
+    /// The disk space that three replicas with their logs and history need, as a multiple of the data size.
+    /// </summary>
     private const int DiskFactor = 5;
 
     private readonly double _bytes = cliffs.Gigabytes * 1e9;

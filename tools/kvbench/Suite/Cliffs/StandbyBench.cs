@@ -27,7 +27,10 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
         return results;
     }
 
-    /// <summary>Starts a primary with data, its backup and an empty standby, and measures the rows in order.</summary>
+    /// <summary>
+    /// Starts a primary cluster with data, a continuous backup of it and an empty standby cluster. Then runs the
+    /// measurements in <paramref name="rows"/> in order.
+    /// </summary>
     private async Task<List<TargetResult>> WithSitesAsync(double gigabytes,
         params Func<Sites, Task<TargetResult>>[] rows)
     {
@@ -95,7 +98,7 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
     {
         using var follower = Follow(sites);
         await CatchUpAsync(sites, follower);
-        // The primary is lost under load, so the promotion has to apply the last seconds.
+        // Simulate losing the primary under load, so that the promotion has to apply the last seconds of writes.
         (await LoadDriver.RunOpenAsync(() => PutAsync(sites.Client), PutsPerSecond,
             Task.Delay(LastLoadTime, workspace.Interrupted))).RequireSuccess();
         sites.Backup.Kill();
@@ -110,7 +113,8 @@ internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
     private Background Follow(Sites sites) => new(sites.Standby.Kvctl("standby", "run", _location));
 
     /// <summary>
-    /// Waits twice, because after the first wait the standby still lags by the time that this wait took.
+    /// Waits until the standby has applied all writes up to the current time. It does so twice, because after the first
+    /// wait the standby still lags by the duration of that wait.
     /// </summary>
     private async Task CatchUpAsync(Sites sites, Background follower)
     {

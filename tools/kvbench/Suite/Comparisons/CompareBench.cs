@@ -3,8 +3,8 @@ using static KvStore.Bench.Suite.Comparisons.ComparedStores;
 namespace KvStore.Bench.Suite.Comparisons;
 
 /// <summary>
-/// Measures unbatched requests beside other databases, through followers and beside earlier releases, and the cost of
-/// compression.
+/// Compares unbatched requests to KvStore with the same requests to other databases and to earlier releases. It also
+/// measures the cost of sending requests through a follower, and the cost of compression.
 /// </summary>
 internal sealed class CompareBench(Workspace workspace, TargetOptions options)
 {
@@ -88,7 +88,10 @@ internal sealed class CompareBench(Workspace workspace, TargetOptions options)
         int? callers = null) =>
         [await target.MeasureAsync(workspace, callers ?? _callers, await loadAt(Follower), await loadAt(Leader))];
 
-    /// <summary>A peer that does not start is reported, and the other systems are still measured.</summary>
+    /// <summary>
+    /// Measures the same load on KvStore, etcd, PostgreSQL and Valkey. If another database fails to start, the failure
+    /// is reported and the remaining systems are still measured.
+    /// </summary>
     private async Task<List<TargetResult>> MeasurePeersAsync(string calls, ComparedStores stores,
         Func<ComparedStore, MeasuredLoad> loadOn)
     {

@@ -44,7 +44,7 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
     public MeasuredLoad Puts(ComparedStore store) =>
         new(store.Servers, caller => store.Put(caller, Any(_keys), Any(Values)));
 
-    /// <summary>Returns KvStore's HTTP API.</summary>
+    /// <summary>Returns get and put calls that use KvStore's HTTP API.</summary>
     /// <param name="node">The node that receives the calls, or null for a random node per call.</param>
     /// <param name="baseline">Another release, or null for this checkout.</param>
     public async Task<ComparedStore> HttpAsync(int? node, Checkout? baseline = null)
@@ -60,7 +60,10 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
                 settings: new() { ["BalanceNewCluster"] = false })), Leader));
     }
 
-    /// <summary>Returns puts of KvStore's gRPC API without the SDK, which would send each call to the leader.</summary>
+    /// <summary>
+    /// Returns a load of unary gRPC puts to the given node. The load bypasses the SDK, which would send each call to
+    /// the leader.
+    /// </summary>
     public async Task<MeasuredLoad> UnaryPutsAsync(int node)
     {
         var cluster = (LocalCluster)(await HttpAsync(node)).Servers;
@@ -72,7 +75,9 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
         }));
     }
 
-    /// <summary>Returns the objects of a cluster that serves the etcd API.</summary>
+    /// <summary>
+    /// Returns the Kubernetes-style objects in a cluster that serves the etcd API, and creates them on first use.
+    /// </summary>
     public async Task<ObjectStore> ObjectsAsync(IServers servers)
     {
         if (_objects.TryGetValue(servers, out var known)) return known;

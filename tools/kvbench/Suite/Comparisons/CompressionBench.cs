@@ -6,7 +6,8 @@ namespace KvStore.Bench.Suite.Comparisons;
 
 /// <summary>
 /// Measures what the compression of log files costs readers and writers. The callers share one SDK client, so that the
-/// network hides little of that cost. All keys lie in one range, because each log has one unfinished, plain file.
+/// network hides little of that cost. All keys lie in one range, and thus in one log, because the file that each log is
+/// still writing stays uncompressed.
 /// </summary>
 internal sealed class CompressionBench(Workspace workspace, TargetOptions options)
 {
@@ -17,7 +18,11 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
     private readonly SuiteOptions _options = workspace.Options;
     private readonly int _callers = workspace.Options.Callers.Max();
 
-    /// <summary>Gets the older half of the documents, which lies in complete files, with a tiny record cache.</summary>
+    /// <summary>
+    /// Compares gets from compressed and from uncompressed log files, with a tiny record cache. The gets read only the
+    /// older half of the documents, because only completed files are compressed. Also compares the disk space with an
+    /// earlier release.
+    /// </summary>
     public async Task<List<TargetResult>> MeasureColdGetsAsync()
     {
         var keys = (int)(((long)options.Mebibytes << 20) / Documents.RecordBytes);
@@ -52,7 +57,10 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
         }
     }
 
-    /// <summary>The record cache is empty at first, and can hold all documents.</summary>
+    /// <summary>
+    /// Compares the duration of the first scan of compressed documents with a second scan. The record cache is empty
+    /// before the first scan, and is large enough for all documents.
+    /// </summary>
     public async Task<TargetResult> MeasureFirstScanAsync()
     {
         await using var node = await StartAsync(workspace, new()
@@ -75,9 +83,10 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
     }
 
     /// <summary>
-    /// Both releases take the same number of puts in alternating rounds. The ratio is that of the sums, because only
-    /// some rounds complete a log file, which takes 335,000 puts. Compression that a node postpones beyond the end of
-    /// the run is not counted, because continued overwrites would delete those files first.
+    /// Compares the CPU time of overwrites on this checkout and on a release without compression. Both receive the same
+    /// number of puts in alternating rounds. The ratio compares the totals of all rounds, because a log file takes
+    /// 335,000 puts to fill and so only some rounds complete a file. Compression that a node postpones beyond the end
+    /// of the run is not counted, because continued overwrites would delete those files first.
     /// </summary>
     public async Task<TargetResult> MeasureOverwritesAsync()
     {

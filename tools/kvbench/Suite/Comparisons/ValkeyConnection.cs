@@ -6,8 +6,8 @@ using System.Text;
 namespace KvStore.Bench.Suite.Comparisons;
 
 /// <summary>
-/// One caller's connection to Valkey, for keys and values that are single lines of ASCII. The usual client library
-/// shares one connection among all callers, on which <c>WAITAOF</c> would block the others.
+/// One caller's connection to Valkey, for keys and values that are single lines of ASCII. The usual client library is
+/// not used because it shares one connection among all callers, so one caller's <c>WAITAOF</c> would block the rest.
 /// </summary>
 internal sealed class ValkeyConnection : IDisposable
 {

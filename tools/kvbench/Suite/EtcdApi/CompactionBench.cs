@@ -16,7 +16,7 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
     /// <exception cref="BenchException">The compaction freed nothing, or the node gave a wrong answer.</exception>
     public async Task RunAsync(TextWriter output)
     {
-        // As under Kubernetes, only the client compacts.
+        // Raise the history limits so that the node never compacts by itself. As in Kubernetes, the client compacts.
         using var node = LocalCluster.StartSingle(workspace, workspace.Options.BasePort,
             new() { ["HistoryRevisionsKept"] = 1_000_000_000, ["HistorySecondsKept"] = 86_400 });
         using var objects = new ObjectStore([$"127.0.0.1:{workspace.Options.BasePort}"],
@@ -55,8 +55,11 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
         (caller, index) => caller % 2 == 0 ? objects.GetAsync(caller, index) : objects.UpdateAsync(caller, index),
         Probes, end);
 
-    /// <summary>The node discards history in the background, so only its size shows when it has finished.</summary>
-    /// <returns>The size after its last decrease, and the time until then.</returns>
+    /// <summary>
+    /// Compacts the history and polls the database size. The node discards history in the background, so only the size
+    /// shows when it has finished.
+    /// </summary>
+    /// <returns>The size after its last decrease, and the time from the compaction request to that decrease.</returns>
     private async Task<(long Size, TimeSpan Duration)> CompactAsync(ObjectStore objects, long revision, long size)
     {
         var clock = Stopwatch.StartNew();

@@ -45,7 +45,7 @@ internal sealed class ObjectStore : IDisposable
 
     public int Count => _revisions.Length;
 
-    /// <summary>The revision of the newest write. No update may be running.</summary>
+    /// <summary>The revision of the newest write. Read it only while no update is running.</summary>
     public long NewestRevision => _revisions.Max();
 
     /// <summary>Waits until every endpoint serves, and creates all objects in random order.</summary>
@@ -112,7 +112,7 @@ internal sealed class ObjectStore : IDisposable
         if (listed != expected) throw new BenchException($"A list returned {listed} objects instead of {expected}.");
     }
 
-    /// <summary>Lists each namespace at each endpoint, and returns the number of objects that this read.</summary>
+    /// <summary>Lists each namespace at each endpoint, and returns the total number of objects read.</summary>
     public async Task<long> ListEverywhereAsync()
     {
         await Task.WhenAll(Enumerable.Range(0, _clients.Length).Select(async caller =>

@@ -3,7 +3,9 @@ using KvStore.Etcd.V3;
 
 namespace KvStore.Bench.Suite.EtcdApi;
 
-/// <summary>Many watches of single objects, as kubelets hold them. It counts the events that they receive.</summary>
+/// <summary>
+/// Opens many watches of single objects, as kubelets do, and counts the events that the watches receive.
+/// </summary>
 internal sealed class ObjectWatchers : IAsyncDisposable
 {
     public const int Count = 10_000;
@@ -12,7 +14,7 @@ internal sealed class ObjectWatchers : IAsyncDisposable
 
     private readonly List<(IDisposable Call, Task Reading)> _streams = [];
     private readonly ObjectStore _objects;
-    /// <summary>The confirmations and events that have not arrived yet.</summary>
+    /// <summary>The number of watch creation responses and events that are expected but have not arrived yet.</summary>
     private long _outstanding = Count;
 
     private ObjectWatchers(ObjectStore objects) => _objects = objects;

@@ -6,8 +6,8 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.HttpApi;
 
 /// <summary>
-/// Compares the HTTP API's rate with that of etcd's JSON gateway, and its CPU time with that of unary gRPC. HTTP
-/// callers use etcd's leader and KvStore's first node, which by default leads all groups.
+/// Compares the throughput of KvStore's HTTP API with etcd's JSON gateway, and the API's CPU time with KvStore's unary
+/// gRPC calls. HTTP callers use etcd's leader and KvStore's first node, which by default leads all groups.
 /// </summary>
 internal sealed class HttpApiComparison(Workspace workspace)
 {
@@ -87,6 +87,8 @@ internal sealed class HttpApiComparison(Workspace workspace)
         return results;
     }
 
-    /// <summary>The calls of one API, which take the number of a key, and its servers.</summary>
+    /// <summary>
+    /// The get and put calls of one API, and the servers that handle them. Each call takes the number of a key.
+    /// </summary>
     private sealed record Api(Func<int, ValueTask> Get, Func<int, ValueTask> Put, IServers Servers);
 }

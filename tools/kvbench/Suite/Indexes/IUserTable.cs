@@ -1,6 +1,8 @@
 namespace KvStore.Bench.Suite.Indexes;
 
-/// <summary>Records with a unique index on the lower-cased e-mail address and an ordinary one on the city.</summary>
+/// <summary>
+/// A table of user records with a unique index on the lower-cased e-mail address and a non-unique index on the city.
+/// </summary>
 internal interface IUserTable
 {
     IServers Servers { get; }

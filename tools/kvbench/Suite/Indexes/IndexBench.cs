@@ -3,24 +3,32 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Indexes;
 
-/// <summary>Measures the cost of indexes against its targets, and their rates beside PostgreSQL.</summary>
+/// <summary>
+/// Measures the cost of indexes against the targets, and compares the throughput of indexed operations with PostgreSQL.
+/// </summary>
 internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
 {
     private const double InsertRatioMax = 1.5, LookupRatioMax = 3, PutRatioMax = 1.03;
     private const int CountedInserts = 200;
 
-    /// <summary>The share of log entries that may come from background work, such as compaction.</summary>
+    /// <summary>
+    /// The allowance for log entries from background work, such as compaction, in entries per measured insert.
+    /// </summary>
     private const double OtherEntriesMax = 0.1;
 
     private readonly SuiteOptions _options = workspace.Options;
 
-    /// <summary>The records that are written before any measurement. Every city has at least one full page.</summary>
+    /// <summary>
+    /// The number of records written before any measurement. It is large enough to give every city a full query page.
+    /// </summary>
     private readonly int _records = Math.Max(workspace.Options.Keys, UserRecord.Cities * UserRecord.PageSize);
 
     /// <summary>Numbers the records that the measurements insert.</summary>
     private long _inserted;
 
-    /// <summary>The clusters, which the first row that needs them starts, and which the later rows share.</summary>
+    /// <summary>
+    /// The KvStore and PostgreSQL clusters. Each is started on first use and reused for later rows of the table.
+    /// </summary>
     private LocalCluster? _cluster;
     private PostgresCluster? _postgres;
     private bool _isFilled;

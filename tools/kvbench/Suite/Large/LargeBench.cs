@@ -32,8 +32,9 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
     };
 
     /// <summary>
-    /// Measures the node's memory with a quarter of the keys and with all of them. The record memory and the history
-    /// are already full at the first measurement.
+    /// Measures the node's resident memory with a quarter of the keys and with all of them, and reports the growth per
+    /// key. The record memory and the history have already reached their limits at the first measurement, so they add
+    /// nothing to the growth.
     /// </summary>
     private async Task<TargetResult> MeasureMemoryAsync()
     {

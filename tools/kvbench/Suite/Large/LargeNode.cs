@@ -6,7 +6,7 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Large;
 
-/// <summary>A cluster of one node that is filled with the first records of a set.</summary>
+/// <summary>A single-node cluster that is filled with the first <c>Keys</c> records of a <c>RecordSet</c>.</summary>
 internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvClient client, RecordSet records)
     : IAsyncDisposable
 {
@@ -51,7 +51,10 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
         }
     }
 
-    /// <summary>Counts allocated blocks, because the length of a sparse or preallocated file differs.</summary>
+    /// <summary>
+    /// Returns a directory's disk usage in bytes. It counts allocated blocks, because file lengths are misleading for
+    /// sparse and preallocated files.
+    /// </summary>
     public static double DiskBytesOf(string directory) => double.Parse(
         new Command("du", "--summarize", "--block-size=1", directory).Run().Split('\t')[0],
         CultureInfo.InvariantCulture);

@@ -12,8 +12,8 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
     private const int Reclamations = 2, ValueBytes = 100, KeysPerLoad = 1000, Loaders = 16, PutsPerSecond = 200;
 
     /// <summary>
-    /// The benchmark fails after <c>OverwritesPerKeyMax</c> × (keys + <c>HistoryRevisions</c>) overwrites. Two
-    /// reclamations normally need a factor of about three.
+    /// The benchmark gives up after <c>OverwritesPerKeyMax</c> × (keys + <c>HistoryRevisions</c>) overwrites. Two
+    /// reclamations normally need about 3 × (keys + <c>HistoryRevisions</c>).
     /// </summary>
     private const long OverwritesPerKeyMax = 10, HistoryRevisions = 1_000_000;
 

@@ -20,7 +20,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     /// <summary>One first letter for each of the four ranges of the default keyspace.</summary>
     private const string EveryRange = "bjpv";
 
-    /// <summary>A shorter measurement would have too few puts for a p99.</summary>
+    /// <summary>
+    /// The minimum duration of a measurement. A shorter measurement would have too few puts for a p99.
+    /// </summary>
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyTimeout = TimeSpan.FromMinutes(10);
 
@@ -95,7 +97,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private Task<string> RestoreAsync(string prefix) =>
         KvctlAsync("restore", _backup, "--prefix", Bulk, "--as", prefix);
 
-    /// <summary>The values are random, so that compression does not shrink the work.</summary>
+    /// <summary>
+    /// Writes the bulk data. The values are random, so that compression does not reduce the maintenance work.
+    /// </summary>
     private Task LoadBulkAsync()
     {
         var keys = new NumberedKeys(Bulk, _options.BulkMebibytes * ((1 << 20) / BulkValueBytes));
@@ -133,7 +137,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         };
     }
 
-    /// <summary>Returns the puts that were due during the work, and how long the work took.</summary>
+    /// <summary>
+    /// Runs the work while puts arrive at a fixed rate. Returns the puts' latencies and the duration of the work.
+    /// </summary>
     private async Task<(LoadResult Puts, TimeSpan Time)> ObserveAsync(string name, Func<Task> work,
         string prefixes = EveryRange)
     {

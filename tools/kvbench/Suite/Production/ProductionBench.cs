@@ -2,7 +2,10 @@ using KvStore.Bench.Suite.Scale;
 
 namespace KvStore.Bench.Suite.Production;
 
-/// <summary>Measures spread leaders, maintenance and many connecting clients beside their targets.</summary>
+/// <summary>
+/// Measures puts with leaders spread over all nodes, put latency during maintenance, and many clients connecting at
+/// once. Prints each result beside its target.
+/// </summary>
 internal sealed class ProductionBench(Workspace workspace, Floors floors)
 {
     private static readonly int[] Callers = [64, 256];

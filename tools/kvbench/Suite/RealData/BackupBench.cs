@@ -9,7 +9,9 @@ internal static class BackupBench
 {
     private const double RatioMax = 2;
 
-    /// <summary>The headers of a record in the log (docs/internals/formats/engine.md), including FASTER's.</summary>
+    /// <summary>
+    /// The total size of a log record's headers, including FASTER's header (docs/internals/formats/engine.md).
+    /// </summary>
     private const int HeaderBytes = 84;
 
     /// <param name="node">An idle node that has written each key once.</param>

@@ -2,13 +2,17 @@ using System.Diagnostics;
 
 namespace KvStore.Bench.Suite.RealData;
 
-/// <summary>Repeats a read load until the share of its records that the nodes read from disk stops falling.</summary>
+/// <summary>
+/// Warms up the record cache by repeating a read load until the number of cache misses per record stops falling.
+/// </summary>
 internal static class CacheWarmUp
 {
     private const double ImprovementMin = 0.002;
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(3);
 
-    /// <param name="read">Receives the duration of the warm-up so far, and returns how many records it read.</param>
+    /// <param name="read">
+    /// Runs one pass. It receives the duration of the warm-up so far, and returns how many records it read.
+    /// </param>
     /// <returns>The last pass's disk reads per record, and whether they settled within the time limit.</returns>
     public static async Task<(double DiskReads, bool HasSettled)> RunAsync(Workspace workspace, int nodes,
         Func<TimeSpan, Task<long>> read)

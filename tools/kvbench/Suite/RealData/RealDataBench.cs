@@ -18,13 +18,18 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
     /// <summary>A node memory limit at which the record cache can hold <see cref="JsonGigabytes"/> of data.</summary>
     private const int FittingMebibytes = 8192;
 
-    /// <summary>Each log has one unfinished file, which is not compressed, so these records share one log.</summary>
+    /// <summary>
+    /// The record sets. Each lies in one range, and thus in one log, because the file that each log is still writing
+    /// stays uncompressed.
+    /// </summary>
     private static readonly RecordSet Documents = RecordSet.Json(RecordSet.OneRange),
         SmallValues = new(SmallValueBytes, RecordSet.OneRange);
 
     private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
 
-    /// <summary>The node of the previous row, which the next row may use too.</summary>
+    /// <summary>
+    /// The node that the previous row filled. The next row reuses it if that row needs the same records.
+    /// </summary>
     private LargeNode? _filled;
 
     private bool WithEtcd => _etcdVersion is not null;
@@ -91,7 +96,9 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
         return await ZipfianBench.MeasureAsync(workspace, node, MemoryMebibytes(CacheMebibytes));
     }
 
-    /// <summary>Returns an idle node with the records, which is the previous row's node if that has them.</summary>
+    /// <summary>
+    /// Returns an idle node that holds the records. The previous row's node is reused if it has the same record set.
+    /// </summary>
     private async Task<LargeNode> FillAsync(RecordSet records, double fullGigabytes)
     {
         var keys = records.CountOf(fullGigabytes * options.Fraction);

@@ -4,8 +4,8 @@ using KvStore.Bench.Data;
 namespace KvStore.Bench.Suite.RealData;
 
 /// <summary>
-/// Compares the CPU time of kvctl and three nodes for a restore with that of another checkout. Each version restores
-/// its own backup of equivalent data into new clusters, in pairs whose order alternates.
+/// Measures the total CPU time that kvctl and three nodes spend on a restore, for this checkout and for another. Each
+/// checkout restores its own backup of equivalent data into new clusters, in pairs of runs whose order alternates.
 /// </summary>
 internal sealed class RestoreBench(Workspace workspace, double gigabytes)
 {
@@ -15,7 +15,7 @@ internal sealed class RestoreBench(Workspace workspace, double gigabytes)
     private readonly int _keys = Documents.CountOf(gigabytes);
 
     /// <param name="Nanoseconds">The CPU time per byte of keys and values until kvctl exits.</param>
-    /// <param name="UntilIdle">The same until the nodes have also finished their background work.</param>
+    /// <param name="UntilIdle">The CPU time per byte until the nodes have also finished their background work.</param>
     private sealed record Cost(double Nanoseconds, double UntilIdle, double MegabytesPerSecond);
 
     private double Bytes => (double)_keys * Documents.RecordBytes;

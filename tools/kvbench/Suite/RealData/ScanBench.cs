@@ -2,7 +2,7 @@ using KvStore.Bench.Suite.Large;
 
 namespace KvStore.Bench.Suite.RealData;
 
-/// <summary>Compares a node's CPU time per scanned byte with that of a node that has a fiftieth of the data.</summary>
+/// <summary>Compares the CPU time per scanned byte on a large node and on a node with a fiftieth of the data.</summary>
 internal static class ScanBench
 {
     private const int SizeRatio = 50;

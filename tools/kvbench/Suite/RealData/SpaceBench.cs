@@ -10,7 +10,10 @@ internal sealed class SpaceBench(Workspace workspace, LargeNode node)
 {
     private const int Reclamations = 3, SamplesPerOverwrite = 8, SamplesMax = 200;
 
-    /// <summary>Reclamation waits for checkpoints, so even a small node must write this much per sample.</summary>
+    /// <summary>
+    /// The minimum number of bytes written between two samples. Reclamation waits for checkpoints, so even a node with
+    /// little data needs this much.
+    /// </summary>
     private const int SampleBytesMin = 8 << 20;
 
     public async Task<List<TargetResult>> MeasureAsync(string values, double insertedMax, double overwrittenMax)

@@ -5,8 +5,9 @@ using KvStore.Client.Transactions;
 namespace KvStore.Bench.Suite.Regions;
 
 /// <summary>
-/// Compares the median latency of each operation from one region with its budget of round trips. A quorum is one round
-/// trip from the leader. Every region has a replica, so the nearest one costs no round trip.
+/// Measures the median latency of each operation from one region, and compares it with the operation's budget: the
+/// network round trips that it should need. Reaching a quorum costs the leader one round trip. Every region has a
+/// replica, so a read from the nearest replica costs no round trip between regions.
 /// </summary>
 internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, string region,
     CancellationToken interrupted)
@@ -115,7 +116,10 @@ internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, 
         return median;
     }
 
-    /// <summary>Watches and lock acquisitions have no timeout of their own.</summary>
+    /// <summary>
+    /// Returns a time limit for measuring one median, because watches and lock acquisitions have no timeout of their
+    /// own.
+    /// </summary>
     private CancellationTokenSource LimitForOneMedian()
     {
         var limit = CancellationTokenSource.CreateLinkedTokenSource(interrupted);

@@ -5,13 +5,18 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Regions;
 
-/// <summary>Compares the rates of a replica copy, a range move and a backup with those over loopback.</summary>
+/// <summary>
+/// Measures the throughput of a replica copy, a range move and a backup between distant regions, and compares it with
+/// the throughput of the same tasks without network delay.
+/// </summary>
 internal sealed class BulkBench(Workspace workspace, TargetOptions options)
 {
     private const int ValueBytes = 1024, Loaders = 4096;
     private const double RatioMin = 0.5;
 
-    /// <summary>A region without nodes, so that every byte of a backup crosses a long link.</summary>
+    /// <summary>
+    /// The simulated region of the backup client. It has no nodes, so every byte of a backup crosses between regions.
+    /// </summary>
     private const string BackupRegion = "offsite";
 
     private readonly CancellationToken _interrupted = workspace.Interrupted;
@@ -52,7 +57,9 @@ internal sealed class BulkBench(Workspace workspace, TargetOptions options)
         return medians;
     }
 
-    /// <summary>The values are random, so that compression does not shrink the work.</summary>
+    /// <summary>
+    /// Writes the data to transfer. The values are random, so that compression does not reduce the work.
+    /// </summary>
     private Task FillAsync(RegionCluster cluster)
     {
         var keys = new NumberedKeys(cluster.Prefixes[0], options.Mebibytes * ((1 << 20) / ValueBytes));

@@ -97,7 +97,9 @@ internal sealed class RegionBench(Workspace workspace, TargetOptions options)
             null, "no election", elections == 0 && load.Fault is null);
     }
 
-    /// <summary>Every election raises the term of its group.</summary>
+    /// <summary>
+    /// Sums the Raft terms of all groups. Every election raises a term, so the growth of the sum counts elections.
+    /// </summary>
     private static long SumOfTerms(KvNodeStatus[] nodes) => nodes.SelectMany(node => node.Replicas)
         .GroupBy(replica => replica.Group).Sum(group => (long)group.Max(replica => replica.Term));
 }

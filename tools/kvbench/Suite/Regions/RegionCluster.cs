@@ -95,7 +95,8 @@ internal sealed class RegionCluster : IAsyncDisposable
     private async Task PrepareAsync()
     {
         var map = await MapAsync();
-        // Locks are placed with the keyspace "system". If all keyspaces have the same policy, no range has to move.
+        // Apply the policy to every keyspace, including "system", whose placement also applies to locks. If all
+        // keyspaces have the same policy, no range has to move.
         var policy = new KvPlacement { LeaderRegions = [RegionLayout.Home], Survive = KvSurvivalGoal.Region };
         await Task.WhenAll(map.Keyspaces.Select(each => Admin.Keyspaces.PlaceAsync(each.Name, policy, _interrupted)));
         await WaitForAsync("the placement policy", async () =>

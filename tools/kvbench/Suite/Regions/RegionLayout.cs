@@ -5,7 +5,7 @@ namespace KvStore.Bench.Suite.Regions;
 /// </summary>
 internal sealed record RegionLayout(int Nodes, TimeSpan RoundTrip, TimeSpan Jitter = default)
 {
-    /// <summary>The region of the leaders, and one of the two others.</summary>
+    /// <summary><c>Home</c> is the region of the leaders. <c>Away</c> is one of the two other regions.</summary>
     public const string Home = "eu", Away = "us";
 
     public static RegionLayout Distant { get; } = new(Nodes: 3, TimeSpan.FromMilliseconds(60));

@@ -47,7 +47,10 @@ internal sealed class RegionLossBench(RegionCluster cluster, KvClient client, Ca
         ];
     }
 
-    /// <summary>Every group always has a put in flight, so the longest put spans the longest interruption.</summary>
+    /// <summary>
+    /// Writes new keys until <paramref name="work"/> completes. Every group always has a put in flight, so the slowest
+    /// put shows the longest interruption.
+    /// </summary>
     private async Task<LoadResult> WriteDuringAsync(Task work)
     {
         var load = await LoadDriver.RunClosedAsync(async caller =>
@@ -70,8 +73,9 @@ internal sealed class RegionLossBench(RegionCluster cluster, KvClient client, Ca
     }
 
     /// <summary>
-    /// Returns how long the region takes to catch up, and then to lead every data group again. It has caught up when
-    /// one of its nodes has applied, in each group, what was committed before the restart.
+    /// Restarts the killed nodes. Returns how long their region takes to catch up, and how much longer it takes to lead
+    /// every data group again. The region has caught up when, in each group, one of its nodes has applied all entries
+    /// that were committed before the restart.
     /// </summary>
     private async Task<(TimeSpan CaughtUp, TimeSpan Returned)> RestartAsync(KvNode[] killed, KvNode[] survivors)
     {

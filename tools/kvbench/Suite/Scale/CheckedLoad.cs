@@ -30,7 +30,9 @@ internal sealed class CheckedLoad : IAsyncDisposable
         _watch = WatchAsync();
     }
 
-    /// <summary>The first failed call, or lost or repeated event.</summary>
+    /// <summary>
+    /// Describes the first error: a failed call, a lost event or a repeated event. Null if there was none.
+    /// </summary>
     public string? Fault => Volatile.Read(ref _fault);
 
     public FormattableString Summary =>
@@ -46,7 +48,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
         return load;
     }
 
-    /// <summary>Returns the latency of the slowest put that has completed since the last call.</summary>
+    /// <summary>Returns the latency of the slowest put since this method was last called.</summary>
     public TimeSpan TakeSlowest() => TimeSpan.FromTicks(Interlocked.Exchange(ref _slowestTicks, 0));
 
     /// <summary>Stops writing, and waits for the event of every acknowledged put.</summary>
@@ -84,7 +86,10 @@ internal sealed class CheckedLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>A caller stops after a failure, because the value of its key is then unknown.</summary>
+    /// <summary>
+    /// Writes the key's next value. Returns false if the put fails. The writer must then stop, because the key's value
+    /// is unknown.
+    /// </summary>
     private async Task<bool> TryPutAsync(int number)
     {
         var value = new byte[NumberedKeys.ValueBytes];

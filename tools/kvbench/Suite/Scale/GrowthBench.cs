@@ -3,7 +3,9 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Scale;
 
-/// <summary>Adds three nodes to a filled cluster, and follows the bytes per node until nothing moves.</summary>
+/// <summary>
+/// Adds three nodes to a filled cluster, and samples the bytes per node until rebalancing has finished.
+/// </summary>
 internal static class GrowthBench
 {
     private const int AddedNodes = 3, PutsPerSecond = 200;

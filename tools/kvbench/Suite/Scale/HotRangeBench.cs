@@ -7,7 +7,10 @@ internal static class HotRangeBench
 {
     private const int Keys = 10_000, PutsPerSecond = 3000;
 
-    /// <summary>The load counts as spread when no group has served more than this share for several samples.</summary>
+    /// <summary>
+    /// The load counts as spread when no group has served more than this fraction of the operations in
+    /// <c>SamplesMin</c> consecutive samples.
+    /// </summary>
     private const double ShareMax = 0.5;
     private const int SamplesMin = 5;
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(3), Poll = TimeSpan.FromSeconds(1);

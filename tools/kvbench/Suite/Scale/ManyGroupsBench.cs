@@ -35,7 +35,9 @@ internal static class ManyGroupsBench
 
     /// <param name="workspace">Where the nodes store their data.</param>
     /// <param name="groups">The number of data groups.</param>
-    /// <param name="ranges">The number of ranges in the cluster, or null for one written range per group.</param>
+    /// <param name="ranges">
+    /// The total number of ranges in the cluster, or null to split the benchmark's keyspace into one range per group.
+    /// </param>
     public static async Task<Figures> MeasureAsync(Workspace workspace, int groups, int? ranges)
     {
         var (options, interrupted) = (workspace.Options, workspace.Interrupted);
@@ -62,7 +64,9 @@ internal static class ManyGroupsBench
         return new Figures(BenchTable.Median(rates), cores, mebibytes);
     }
 
-    /// <summary>Cuts the keys into equal parts from the lowest key on, and gives them to the groups in turn.</summary>
+    /// <summary>
+    /// Splits the keys into ranges of equal size, in ascending order, and assigns the ranges to the groups round-robin.
+    /// </summary>
     private static async Task SplitAsync(ScaleCluster cluster, int groups, int parts, CancellationToken interrupted)
     {
         var group = (await cluster.ListRangesAsync(interrupted)).Single().Range.Group;

@@ -9,7 +9,9 @@ internal static class MoveBench
     private const int PutsPerSecond = 2000, FillValueBytes = 1000, FillValuesPerMebibyte = 1024, DataGroups = 4;
     private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(100), WarmUp = TimeSpan.FromSeconds(3);
 
-    /// <summary>Lets the puts that waited for a move complete before the next one begins.</summary>
+    /// <summary>
+    /// The delay between moves. It lets the puts that one move blocked complete before the next move begins.
+    /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(300);
 
     public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)

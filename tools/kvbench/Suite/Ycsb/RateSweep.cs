@@ -5,7 +5,10 @@ internal sealed class RateSweep(Workspace workspace, YcsbOptions ycsb)
 {
     private const double Step = 1.4, SustainedShare = 0.95;
 
-    /// <summary>A single miss can be a stall that has nothing to do with the rate.</summary>
+    /// <summary>
+    /// A store's sweep stops after it fails to sustain this many consecutive rates. A single failure can be a stall
+    /// that has nothing to do with the rate.
+    /// </summary>
     private const int MissesInRowMax = 2;
 
     private readonly YcsbClusters _clusters = new(workspace);

@@ -58,7 +58,10 @@ internal sealed class RecordTable(IStore store, IServers servers)
             throw new BenchException($"A scan of up to {limit} records from an existing key returned {count}.");
     }
 
-    /// <summary>As in YCSB, the write does not check that the record is unchanged.</summary>
+    /// <summary>
+    /// Reads a record, changes one field and writes the record back. As in YCSB, the write does not check that the
+    /// record is unchanged.
+    /// </summary>
     private async ValueTask ReadModifyWriteAsync(byte[] key)
     {
         var record = (await ReadAsync(key)).ToArray();
@@ -77,7 +80,10 @@ internal sealed class RecordTable(IStore store, IServers servers)
         }
     }
 
-    /// <summary>Chooses among the loaded records, so that inserts do not change which records are popular.</summary>
+    /// <summary>
+    /// Chooses a key with a Zipfian distribution. Only the initially loaded records are candidates, so that later
+    /// inserts do not change which records are popular.
+    /// </summary>
     private byte[] PopularKey() => KeyOf(Zipfian.Scrambled(_loaded));
 
     private static byte[] KeyOf(long number) => KeyOfHash(Zipfian.Hash(number));

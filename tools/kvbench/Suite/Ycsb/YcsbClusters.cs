@@ -14,7 +14,10 @@ internal sealed class YcsbClusters(Workspace workspace)
     public string Setup => $"{Environment.ProcessorCount} cores, {_etcdVersion ?? "no etcd"}; three nodes with TLS, "
         + $"of which {(int)_options.Leaders} lead groups; {_options.Keys:N0} records of 1 KB";
 
-    /// <summary>Passes the tables of new clusters to <paramref name="use"/>, KvStore's first.</summary>
+    /// <summary>
+    /// Starts and loads new clusters, and passes one <c>RecordTable</c> per store to <paramref name="use"/>. KvStore's
+    /// table is first in the array.
+    /// </summary>
     public async Task RunAsync(Func<RecordTable[], Task> use)
     {
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, secure: true);

@@ -8,7 +8,10 @@ internal static class Zipfian
     /// <summary>The value of the Riemann zeta function at <see cref="Exponent"/>.</summary>
     private const double Zeta = -99.423513;
 
-    /// <summary>With this many ranks, the most popular record has a similar share in any large table.</summary>
+    /// <summary>
+    /// The number of ranks that <c>Scrambled</c> draws from before it hashes a rank to a record. It far exceeds any
+    /// table size, so the most popular record gets a similar share of the requests in any large table.
+    /// </summary>
     private const long ScrambledRanks = 10_000_000_000;
 
     /// <summary>Returns a number below <paramref name="count"/>. The popular numbers are scattered.</summary>
@@ -26,8 +29,8 @@ internal static class Zipfian
     }
 
     /// <summary>
-    /// Draws a rank from 0 by inverting the cumulative distribution. The first n ranks together weigh
-    /// (n + 0.5)^Rise / Rise + Zeta, with an error of 2% for n = 1 and less for every larger n.
+    /// Draws a zero-based rank by inverting the cumulative distribution. The total weight of the first n ranks is
+    /// approximated as (n + 0.5)^Rise / Rise + Zeta. The error is 2% for n = 1, and less for every larger n.
     /// </summary>
     private static long Rank(long count)
     {
