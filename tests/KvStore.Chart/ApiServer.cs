@@ -48,8 +48,8 @@ internal sealed class ApiServer : IDisposable
         entry => entry.Key, entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
 
     /// <summary>
-    /// Passes each object of a collection, and each later change, to the handler. Its second argument is true for a
-    /// deletion.
+    /// Calls <c>handle</c> for each object of a collection, and again for each later change. The second argument of
+    /// <c>handle</c> is true if the object was deleted.
     /// </summary>
     public async Task WatchAsync(string path, Func<JsonNode, bool, Task> handle)
     {
@@ -66,7 +66,10 @@ internal sealed class ApiServer : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Returns null if the object is gone or was replaced, which controllers can cause at any time.</summary>
+    /// <summary>
+    /// Sends a request and returns the parsed response. Returns null for 404 Not Found and 409 Conflict, because a
+    /// controller can delete or replace an object at any time.
+    /// </summary>
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body)
     {
         using var response = await RequestAsync(method, path, body);
@@ -76,7 +79,10 @@ internal sealed class ApiServer : IDisposable
         return JsonNode.Parse(text);
     }
 
-    /// <summary>The API server refuses lists and watches while it fills the cache of a new resource.</summary>
+    /// <summary>
+    /// Sends a request, and retries it while the response is 429 Too Many Requests. The API server answers lists and
+    /// watches that way while it fills the cache of a new resource.
+    /// </summary>
     private async Task<HttpResponseMessage> RequestAsync(HttpMethod method, string path, object? body)
     {
         HttpResponseMessage? response = null;

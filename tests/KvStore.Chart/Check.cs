@@ -4,7 +4,9 @@ namespace KvStore.Chart;
 
 internal static class Check
 {
-    /// <summary>The limit only keeps a faulty product from hanging the test.</summary>
+    /// <summary>
+    /// The timeout for waiting on a condition. Its only purpose is to keep a faulty product from hanging the test.
+    /// </summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
     public static void That(bool condition, string failure)

@@ -3,7 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Chart;
 
-/// <summary>The shell commands that run a container of a pod in the image, with its user and environment.</summary>
+/// <summary>
+/// Builds the shell commands that run one container of a pod. The container runs in the directory <c>image</c>, which
+/// is its root file system, with the user and environment that the pod specifies.
+/// </summary>
 internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string image)
 {
     private static readonly string Dockerfile =

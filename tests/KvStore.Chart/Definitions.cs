@@ -2,7 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Chart;
 
-/// <summary>Installs custom resource definitions that accept any fields, in place of an operator's.</summary>
+/// <summary>
+/// Installs custom resource definitions that accept any fields. They replace the definitions that an operator such as
+/// cert-manager would install.
+/// </summary>
 internal static class Definitions
 {
     public static async Task InstallAsync(ApiServer api, string group, params string[] kinds)

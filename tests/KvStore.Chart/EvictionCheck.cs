@@ -19,7 +19,8 @@ internal static class EvictionCheck
         await deleteOtherPod();
         await Check.UntilAsync(async () => await HealthyAsync() == 2, "the budget counts two pods");
         await Shell.RefusedAsync(Evict, "disruption budget");
-        // A node can be unready for many reasons while its replicas still vote.
+        // Mark the pod as not ready. Its eviction must still be refused, because the replicas of an unready node may
+        // still vote.
         await ReportReadyAsync("False");
         await Check.UntilAsync(async () => await HealthyAsync() == 1, "the budget counts one pod");
         await Shell.RefusedAsync(Evict, "disruption budget");

@@ -1,7 +1,8 @@
 namespace KvStore.Chart;
 
 /// <summary>
-/// Tests the cases that the manual's commands do not cover. They take too long to be part of every run.
+/// Tests failures that the manual's commands do not cover, such as a failed upgrade. These tests are slow, so they run
+/// only with the option --full.
 /// </summary>
 internal sealed class FailureScenario(ApiServer api, InstalledRelease release, Kubelet kubelet)
 {

@@ -4,14 +4,18 @@ using KvStore.Client;
 
 namespace KvStore.Chart;
 
-/// <summary>The Helm release that the manual installs, as its operator and its clients see it.</summary>
+/// <summary>
+/// Gives tests access to the installed Helm release, both as an administrator who follows the manual and as a client.
+/// </summary>
 internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet)
 {
     public const string Upgrade = "helm upgrade kvstore config/helm/kvstore --reset-then-reuse-values";
 
     public ApiServer Api => api;
 
-    /// <summary>Returns the commands under a heading of the manual's page.</summary>
+    /// <summary>
+    /// Returns the commands of the first shell block under a heading of docs/operating/kubernetes.md.
+    /// </summary>
     public static string[] CommandsOf(string heading) =>
         Regex.Match(File.ReadAllText("docs/operating/kubernetes.md"), $"## {heading}\n.*?```sh\n(.*?)\n```",
             RegexOptions.Singleline) is { Success: true } block ? block.Groups[1].Value.Split('\n')

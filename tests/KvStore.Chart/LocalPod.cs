@@ -5,7 +5,7 @@ namespace KvStore.Chart;
 
 /// <summary>
 /// Runs the containers of one pod as processes, probes them and reports their status. It probes and restarts more often
-/// than a kubelet, and skips the preStop pause, because the services here follow their pods at once.
+/// than a kubelet. It skips the preStop pause, because the simulated services stop routing to an unready pod at once.
 /// </summary>
 internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, PodVolumes volumes, string home,
     Action readinessChanged) : IDisposable
@@ -101,7 +101,7 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
         var exited = process.WaitForExitAsync();
         if (container.Parent == pod.At("spec/containers"))
         {
-            // The wrapper of kubectl in chart.sh runs this file.
+            // Write the script that enters this container. The kubectl wrapper in chart.sh runs it for `kubectl exec`.
             await File.WriteAllTextAsync($"{home}/exec/{(Component == "backup" ? "kvstore-backup" : Name)}",
                 $"exec nsenter -t {process.Id} -n -m {command.Enter} \"$@\"");
             await ProbeUntilAsync(Task.WhenAny(exited, _deleted.Task), container, address);

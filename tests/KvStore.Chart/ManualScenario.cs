@@ -102,7 +102,7 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     private async Task LoseVolumeAsync()
     {
         var lost = (await ReplicasAsync()).Where(replica => replica.Node == 2).ToList();
-        // The replacement volume must get the size to which the claims were changed by hand.
+        // Enlarge the volume claims by hand. The volume that replaces the lost volume must get the new size too.
         foreach (var ordinal in (int[])[1, 2, 3])
             await release.Api.PatchAsync($"{ApiServer.Namespace}/persistentvolumeclaims/data-kvstore-{ordinal}-0",
                 new { spec = new { resources = new { requests = new { storage = "30Gi" } } } });

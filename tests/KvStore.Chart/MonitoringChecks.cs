@@ -3,7 +3,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace KvStore.Chart;
 
-/// <summary>Does what the Prometheus Operator would do with the chart's objects.</summary>
+/// <summary>
+/// Checks the chart's ServiceMonitor and PrometheusRule by scraping a node and evaluating alerts, as a Prometheus that
+/// is managed by the Prometheus Operator would.
+/// </summary>
 internal static class MonitoringChecks
 {
     private const string Objects = "/apis/monitoring.coreos.com/v1/namespaces/kvstore";

@@ -6,8 +6,8 @@ using System.Text.Json.Nodes;
 namespace KvStore.Chart;
 
 /// <summary>
-/// Gives each pod name a network namespace, and each service a line in the hosts file. The service of one pod resolves
-/// to that pod. Other services are a proxy to their ready pods.
+/// Simulates the cluster network. Each pod name gets a network namespace, and each service gets a line in the hosts
+/// file. A per-pod service resolves directly to its pod. Any other service resolves to a proxy for its ready pods.
 /// </summary>
 internal sealed class PodNetwork(string home)
 {
@@ -34,7 +34,8 @@ internal sealed class PodNetwork(string home)
                 run(ProxyAsync(new IPEndPoint(IPAddress.Parse(address), (int)port["port"]!), (int)port["targetPort"]!,
                     () => pods().Where(pod => pod.IsReady && pod.Matches(selector))));
         }
-        // Names under cluster.local do not resolve, as in a cluster with another domain.
+        // Register only the short name of the service. Names under cluster.local then do not resolve, as in a cluster
+        // that uses another domain.
         await File.AppendAllTextAsync($"{home}/hosts", $"{address} {name}.{service.Text("metadata/namespace")}.svc\n");
     }
 
@@ -68,7 +69,9 @@ internal sealed class PodNetwork(string home)
         }
     }
 
-    /// <summary>Any failure closes the client's connection, which is how the client learns of it.</summary>
+    /// <summary>
+    /// Relays a client's connection to a pod. If the relay fails, the client sees only that its connection was closed.
+    /// </summary>
     private static async Task RelayAsync(TcpClient client, string address, int port)
     {
         using (client)

@@ -44,7 +44,7 @@ internal sealed class PodVolumes(ApiServer api, string home)
         var (name, uid) = (claim.Text("metadata/name"), claim.Text("metadata/uid"));
         if (isDeleted) Directory.Delete($"{home}/volumes/{uid}", recursive: true);
         if (isDeleted || !_provisioned.Add(uid)) return;
-        // A new ext4 file system is not quite empty.
+        // Create lost+found, which every new ext4 file system contains.
         Directory.CreateDirectory($"{home}/volumes/{uid}/lost+found");
         var spec = new
         {

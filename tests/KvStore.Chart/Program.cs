@@ -1,14 +1,14 @@
 using System.Runtime.InteropServices;
 using KvStore.Chart;
 
-// tests/scripts/chart.sh starts this program in the root of the checkout, after the control plane.
+// tests/scripts/chart.sh starts the Kubernetes control plane, and then runs this program in the root of the checkout.
 if (args is not [var home, .. var options])
 {
     Console.Error.WriteLine("usage: KvStore.Chart HOME [--full | --cert-manager]");
     return 2;
 }
 
-// A stopped test must not leave its pods running.
+// Handle SIGTERM and SIGINT, so that an interrupted test does not leave its pods running.
 var stopped = new TaskCompletionSource();
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

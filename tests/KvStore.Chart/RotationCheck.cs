@@ -5,7 +5,10 @@ namespace KvStore.Chart;
 /// </summary>
 internal static class RotationCheck
 {
-    /// <summary>Nodes and clients load changed files within ten seconds.</summary>
+    /// <summary>
+    /// The Helm values for the rotation. They set the propagation wait to 13 s, which is enough because nodes and
+    /// clients reload changed certificate files within 10 s.
+    /// </summary>
     public const string Values = "--set tls.propagation=13s";
 
     /// <summary>Writes ca.crt and ca.key into the test's directory. The CA always has the same name.</summary>
@@ -31,7 +34,7 @@ internal static class RotationCheck
         await Shell.RunAsync("kubectl wait job/rotate --for=condition=Complete --timeout=5m");
         foreach (var name in (string[])["kvstore-1-tls", "kvstore-3-tls", "kvstore-client-backup"])
             Check.Equal(authority, (await api.SecretAsync(name))?["ca.crt"].Trim(), $"the CA of {name}");
-        // This client trusts only the new CA.
+        // AwaitNodesAsync connects with a new client that trusts only the new CA, so it also checks the rotation.
         await release.AwaitNodesAsync(1, 2, 3);
     }
 }

@@ -36,22 +36,26 @@ internal static class ValueChecks
     public static async Task RunAsync()
     {
         foreach (var (values, named) in Refused) await Shell.RefusedAsync($"{Template} --set '{values}'", named);
-        // A workload that violates the pod security level causes a warning. Enforcing the level would refuse only its
-        // pods.
+        // Set the pod security level to "warn", which reports a workload that violates it. "enforce" would accept the
+        // workload and refuse only its pods, which a dry run never creates.
         await Shell.RunAsync("""
             kubectl create namespace values
             kubectl label namespace values pod-security.kubernetes.io/warn=restricted
             """);
         const string Apply = "kubectl create --namespace values --dry-run=server --warnings-as-errors -f -";
         foreach (var values in Accepted) await Shell.RunAsync($"{Template} --set '{values}' | {Apply}");
-        // RBAC rules for get and delete must name their resources. A rule without names ends with its list of verbs.
+        // Every RBAC rule for get or delete must list resourceNames. The sed command prints the rules without that
+        // field, which it recognizes because their line ends with the list of verbs.
         Check.Equal("", await Shell.RunAsync($"{Template} -s templates/hooks.yaml | sed -En '/(get|delete)] }}$/p'"),
             "the permissions of the jobs that reach beyond the release");
         await CheckPodsAsync();
         await Shell.RunAsync($"kubectl kustomize config/kubernetes | sed '/^  namespace: kvstore$/d' | {Apply}");
     }
 
-    /// <summary>Renders a copy of the chart as a dependency, for OpenShift with tainted machines.</summary>
+    /// <summary>
+    /// Renders the chart as a dependency of a parent chart, for OpenShift and with a toleration. Checks that the pods
+    /// get the parent's settings and no fixed user id.
+    /// </summary>
     private static async Task CheckPodsAsync()
     {
         var objects = await Shell.RunAsync("""

@@ -49,8 +49,8 @@ public sealed class BackupFormatTests : IDisposable
     }
 
     /// <summary>
-    /// A reader of format 1 first opens the oldest log whose name is a timestamp. It finds segments by their gzip
-    /// files, and it stops at a manifest with a higher format.
+    /// Asserts that a release that reads only format 1 would stop with an error. Such a release first opens the oldest
+    /// log whose name is a timestamp, finds segments by their gzip files, and stops at a manifest with a higher format.
     /// </summary>
     private void AssertThatFormat1ReadersStop()
     {

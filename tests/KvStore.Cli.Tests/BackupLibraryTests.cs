@@ -41,8 +41,8 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
         var second = await store.CreateBackupAsync(client,
             new() { Parallelism = 4, Progress = new FailureAfter(5_000_000) });
 
-        // A file that is not in key order must be listed outside "files". Release 0.4.0 reads that list, and would
-        // resume the backup after the file's last key.
+        // The progress manifest must list a file that is not in key order under "unordered_files". Release 0.4.0 reads
+        // "files", and would wrongly resume the backup after the last key of such a file.
         Assert.DoesNotContain(progress["files"]!.AsArray(), file => (ulong)file!["range"]! != 0);
         Assert.Single(progress["unordered_files"]!.AsArray());
         Assert.Equal([first.Name, second.Name], (await store.ListBackupsAsync()).Select(backup => backup.Name));

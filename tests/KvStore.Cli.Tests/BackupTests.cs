@@ -67,7 +67,8 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         var (code, output, error) = await RunAsync("create", Backups, "--key-file", KeyFile);
         Assert.Equal((0, folder.Path + "\n", $"kvctl: resuming {folder.Path}\n"), (code, output, error));
         var after = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
-        // The third range has a file but no resume token, as an earlier release leaves it, so it is read again.
+        // The third range has a file but no resume token, as in a backup that an earlier release left unfinished. The
+        // resumed backup must read that range again, and keep only the first two files.
         Assert.Equal(kept.Take(2), after.Files.Intersect(kept));
         Assert.Equal(whole.Keys, after.Keys);
         Assert.Equal(whole.Ranges.Select(range => range.Revision), after.Ranges.Select(range => range.Revision));

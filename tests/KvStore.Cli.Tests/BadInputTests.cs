@@ -3,8 +3,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Cli.Tests;
 
 /// <summary>
-/// Bad input through kvctl to a real node produces a one-line error with the cause and the documented exit code, and
-/// changes no data.
+/// Tests that kvctl, given bad input for a real node, prints a one-line error with the cause, returns the documented
+/// exit code, and changes no data.
 /// </summary>
 public sealed class BadInputTests : IClassFixture<BadInputTests.ShortHistory>
 {
@@ -45,7 +45,7 @@ public sealed class BadInputTests : IClassFixture<BadInputTests.ShortHistory>
         await using var client = await SingleNode.ConnectAsync([_node.Endpoint]);
         for (var i = 0; i < 250; i++) await client.PutAsync("history", $"{i}");
         CliRun run;
-        // The watch still returns the first event until the leader has compacted it.
+        // Repeat the watch until it fails, which happens once the leader has compacted revision 1.
         do run = await CliRun.OfAsync(["watch", "history", "--from-revision", "1", "--count", "1"], _node.Endpoint);
         while (run.ExitCode == 0);
         Assert.Equal(1, run.ExitCode);

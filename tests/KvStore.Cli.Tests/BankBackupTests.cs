@@ -6,7 +6,9 @@ using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Transfers between accounts in all ranges run on three real nodes while the data is copied.</summary>
+/// <summary>
+/// Tests copying the data of three real nodes while clients transfer money between accounts in all ranges.
+/// </summary>
 public sealed class BankBackupTests : IDisposable
 {
     private const int Balance = 100;

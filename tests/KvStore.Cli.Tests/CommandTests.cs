@@ -37,7 +37,7 @@ public sealed class CommandTests
             + "--help\n");
     }
 
-    /// <summary>These nodes do not implement the membership calls, like nodes of the first release.</summary>
+    /// <summary>The fake node does not implement the membership calls, like a node of the first release.</summary>
     [Fact]
     public async Task A_node_of_an_earlier_release_is_named_as_the_reason()
     {

@@ -115,7 +115,7 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
         var saved = DateTimeOffset.UtcNow.AddSeconds(1);
         await Patiently.UntilAsync(async () =>
         {
-            // An idle backup stores its progress only now and then.
+            // Keep writing, because the backup of an idle cluster records its progress only occasionally.
             await client.PutAsync("busy", "");
             return (await store.ListRecoveryWindowsAsync())[^1].Until > saved;
         }, "the log has the changes");

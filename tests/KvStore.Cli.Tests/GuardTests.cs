@@ -53,7 +53,7 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
             node.Options.ClientAddress)).ExitCode;
     }
 
-    /// <summary>The source is another keyspace of the same node, which speaks the etcd API.</summary>
+    /// <summary>The migration's source is another keyspace of the same node, accessed through the etcd API.</summary>
     [Fact]
     public async Task The_CA_file_of_an_etcd_source_may_hold_only_the_issuing_intermediate()
     {

@@ -4,7 +4,10 @@ using KvStore.StateMachine.Leases;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>The server, the SDK and kvctl share one limit, which is documented in docs/guide/leases.md.</summary>
+/// <summary>
+/// Tests that the server, the SDK and kvctl accept the same range of lease TTLs, which is documented in
+/// docs/guide/leases.md.
+/// </summary>
 public sealed class LeaseLimitTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

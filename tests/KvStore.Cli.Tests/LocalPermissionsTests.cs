@@ -13,8 +13,8 @@ public sealed class LocalPermissionsTests
     public async Task Only_the_owner_can_access_the_files_of_a_local_cluster_and_its_node()
     {
         var home = Directory.CreateTempSubdirectory("kvctl-test-");
-        // The node also binds the ports 100 and 200 above its base port, ports[20]. No other test's port block uses
-        // those.
+        // The node's base port is ports[20]. The node also binds the ports 100 and 200 above it, which no other test's
+        // port block uses.
         using var ports = PortBlock.Claim(21);
         try
         {
@@ -23,7 +23,8 @@ public sealed class LocalPermissionsTests
             Assert.Equal(0, (await LocalAsync("down")).ExitCode);
             var entries = home.GetFileSystemInfos("*", SearchOption.AllDirectories);
             Assert.Contains(entries, entry => entry.Extension == ".wal");
-            // Certificates are public. FASTER creates its checkpoint metadata itself, inside a private directory.
+            // Two kinds of files are exempt: certificates, which are public, and the checkpoint metadata that FASTER
+            // itself creates inside a private directory.
             Assert.All(
                 entries.Where(entry => entry.Extension != ".crt"
                     && !entry.FullName.Contains("/cpr-checkpoints", StringComparison.Ordinal)),

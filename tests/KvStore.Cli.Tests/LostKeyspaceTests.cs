@@ -10,7 +10,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Three real nodes, of which the third has the only replica of the keyspaces "cache" and "tmp".</summary>
+/// <summary>
+/// Tests the loss of keyspaces on three real nodes. Node 3 has the only replica of the keyspaces "cache" and "tmp".
+/// </summary>
 public sealed class LostKeyspaceTests : IAsyncLifetime
 {
     private readonly SingleNode[] _nodes = [new(), new(), new()];
@@ -151,7 +153,10 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
             .Any(replica => replica is { Node: 3, IsLost: false, Kind: KvReplicaKind.Voter }), "the node has the map");
     }
 
-    /// <summary>While its only voter moves, a group can appear to have no quorum.</summary>
+    /// <summary>
+    /// Waits until the only replica of the keyspace "cache" is on node 3. While that replica is moving, its group can
+    /// appear to have no quorum.
+    /// </summary>
     private Task UntilCacheIsOnThirdNodeAsync() => Patiently.UntilAsync(async () =>
     {
         var map = await _client.Cluster.MapAsync();
@@ -159,7 +164,9 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         return map.Groups.Single(each => each.Id == group).Replicas is [{ Node: 3, IsLost: false }];
     }, "the recovered group is on the third node");
 
-    /// <summary>Runs a continuous backup until it has a recovery point and the steps are done.</summary>
+    /// <summary>
+    /// Runs a continuous backup until it has a recovery point, then runs <c>steps</c>, and then stops the backup.
+    /// </summary>
     private async Task SaveAsync(KvBackupStore store, string[]? keyspaces, Func<Task> steps)
     {
         using var stop = new CancellationTokenSource();

@@ -3,7 +3,9 @@ using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>A real node whose ranges in the keyspace <c>default</c> are split and moved by key.</summary>
+/// <summary>
+/// A real node, with methods that split the keyspace <c>default</c> at a key and move the range that contains a key.
+/// </summary>
 public sealed class MovingRangeNode : IAsyncLifetime
 {
     public KvTestCluster Cluster { get; private set; } = null!;

@@ -9,9 +9,9 @@ namespace KvStore.Cli.Tests;
 public sealed class RangeReadCursorTests
 {
     /// <summary>
-    /// Each call reaches a random simulated node. That node may support only key order, orders the keys of one revision
-    /// arbitrarily, may serve only a part of the range, and may fail after any response. The reader may also restart
-    /// from its resume token.
+    /// Each read goes to a random simulated node. A node may support only reads in key order, may return the keys of
+    /// one revision in any order, may serve only part of the range, and may fail after any response. The reader may
+    /// also restart from its resume token.
     /// </summary>
     [Fact]
     public void Each_key_is_returned_once_across_failures_splits_and_releases()

@@ -18,8 +18,8 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     public async Task A_new_cluster_goes_on_where_the_old_one_was()
     {
         await using var before = await old.ConnectAsync();
-        // The old cluster's counters are higher than the new cluster could reach through its safety margins or its
-        // clock, so it can learn them only from the backup.
+        // Raise the old cluster's counters far above any value that the new cluster could derive from its safety
+        // margins or its clock. The new cluster can then exceed them only by reading them from the backup.
         await before.Cluster.StartAboveAsync(1UL << 60, 1UL << 40);
         var lease = await before.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await before.PutAsync("leased", "1", new KvWriteOptions { Lease = lease });
@@ -40,7 +40,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         var left = await after.Leases.TimeToLiveAsync((await after.GetAsync("leased"))!.Value.Lease);
         Assert.InRange(left.Remaining, TimeSpan.FromMinutes(50), TimeSpan.FromHours(1));
 
-        // New lease ids and revisions are greater than all those that the old cluster issued.
+        // The new cluster's lease ids and revisions must be greater than any that the old cluster issued.
         const ulong LeaseNumbers = 1UL << 43;
         Assert.True(left.Id.Value % LeaseNumbers > lease.Value % LeaseNumbers + 1_000_000);
         Assert.True((await after.PutAsync("w", "next")).Revision > revision + 1_000_000);
@@ -124,7 +124,9 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     private static async Task<string> ExportAsync(SingleNode node) =>
         (await RunAsync(node, "export", "--all-keyspaces")).Output;
 
-    /// <summary>The restore assigns new lease ids, so the comparison ignores them.</summary>
+    /// <summary>
+    /// Removes the lease ids from exported lines, so that exports can be compared although a restore assigns new ids.
+    /// </summary>
     private static string Unleased(string lines) =>
         System.Text.RegularExpressions.Regex.Replace(lines, "\"lease\":\"[^\"]*\"", "\"lease\":");
 

@@ -11,7 +11,9 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Backups of a cluster with users, taken by a user who may do nothing else.</summary>
+/// <summary>
+/// Tests backup and restore of a cluster that has users. The user who takes the backups has no other permission.
+/// </summary>
 public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
 {
     private readonly string _backups = Directory.CreateTempSubdirectory("kvstore-users-").FullName;

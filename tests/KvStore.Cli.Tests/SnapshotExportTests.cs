@@ -9,7 +9,10 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>Exports from a real node that has users and keeps only 100 revisions unless they are held.</summary>
+/// <summary>
+/// Tests exports from a real node that has users. The node keeps only 100 revisions unless a retention hold protects
+/// more.
+/// </summary>
 public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
 {
     private readonly TestAuthority _authority = new();
@@ -86,7 +89,7 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
                 foreach (var key in (string[])["a/2", "h/new", "z/1"]) await _root.PutAsync(key, "changed");
                 await etcd.PutAsync("e", "changed");
             }));
-            // The leader has compacted as far as the hold permits.
+            // Wait until the leader has compacted the history as far as the export's retention hold permits.
             await Patiently.UntilAsync(() => IsCompactedAsync(map.Ranges[0], 1), "the history is compacted");
         }
     }

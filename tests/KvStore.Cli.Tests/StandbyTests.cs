@@ -60,7 +60,8 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         Assert.Equal("email", Assert.Single(await copy.Indexes.ListAsync()).Definition.Name);
         await AssertRefusesEverythingAsync(copy);
 
-        // The application's one address leads to the primary, and to the standby after the switchover.
+        // The application uses a single address. It resolves to the primary now, and to the standby after the
+        // switchover.
         var target = _primary.Endpoints[0];
         await using var application = await KvClient.ConnectAsync(["app.test:1"],
             new KvClientOptions { DialAddress = url => url.Contains("app.test") ? Volatile.Read(ref target) : url });

@@ -8,7 +8,7 @@ public sealed class VerifyReplicasTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        // A background pass could repair the file before the command finds it.
+        // Disable background scrubbing, which could repair the file before the command finds the corruption.
         _node.Options = _node.Options with { ScrubIntervalSeconds = 0 };
         return _node.InitializeAsync();
     }

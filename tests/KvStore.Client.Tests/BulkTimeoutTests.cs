@@ -3,7 +3,10 @@ using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>These tests use a fake node, because a real one cannot advance the client's clock per request.</summary>
+/// <summary>
+/// Tests the timeouts of the bulk transport. The tests use a fake node, because a real node cannot advance the client's
+/// clock per request.
+/// </summary>
 public sealed class BulkTimeoutTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromHours(1), TimeLimit = TimeSpan.FromSeconds(60);

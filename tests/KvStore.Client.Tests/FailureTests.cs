@@ -122,7 +122,8 @@ public sealed class FailureTests
         await client.PutAsync("a", "0");
         await cluster.StopAsync(1);
         var asked = 0;
-        // The leader changes only after more map requests than one failed attempt would cause.
+        // Change the leader only at the 20th request for the cluster map. One failed attempt causes fewer requests, so
+        // the client has to keep polling the map.
         cluster.OnMap = () =>
         {
             if (Interlocked.Increment(ref asked) == 20) cluster.State.Lead(1, 2);

@@ -6,7 +6,9 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>The first calls that users of other clients would try must compile and behave as they expect.</summary>
+/// <summary>
+/// Tests that the calls which users of other client libraries would try first compile and behave as expected.
+/// </summary>
 public sealed class FirstLinesTests
 {
     private static readonly CancellationToken Token = new CancellationTokenSource().Token;

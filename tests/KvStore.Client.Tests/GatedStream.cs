@@ -3,14 +3,17 @@ using Grpc.Core.Interceptors;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>Delays every request and every response of a duplex stream until its gate has completed.</summary>
+/// <summary>
+/// Delays the requests of a duplex stream until <c>WriteGate</c> completes, and the responses until <c>ResponseGate</c>
+/// completes.
+/// </summary>
 internal sealed class GatedStream : Interceptor
 {
     public Task WriteGate { get; set; } = Task.CompletedTask;
 
     public Task ResponseGate { get; set; } = Task.CompletedTask;
 
-    /// <summary>Released once for each request, before the request waits at its gate.</summary>
+    /// <summary>Released once for each request, before the request waits for <c>WriteGate</c>.</summary>
     public SemaphoreSlim Requests { get; } = new(0);
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(

@@ -3,7 +3,10 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>The fake cluster has version 1 by default and ignores the TTL fields, as earlier releases may.</summary>
+/// <summary>
+/// Tests that the SDK checks the cluster version before it sends a TTL. The fake cluster has version 1 by default and
+/// ignores the TTL fields, as earlier releases may.
+/// </summary>
 public sealed class KeyTtlVersionTests
 {
     [Theory]

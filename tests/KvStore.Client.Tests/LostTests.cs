@@ -4,15 +4,16 @@ using KvStore.Client.Tests.Fakes;
 namespace KvStore.Client.Tests;
 
 /// <summary>
-/// Tests <c>Lost</c> on a manual clock. It must fire before the lease can have expired, counted from when the last
-/// confirmed request was sent, and never while keep-alives are answered. The TTL is 9 s, so the lease is renewed after
-/// 3 s and counts as lost after 8.55 s (95%).
+/// Tests the <c>Lost</c> cancellation token of leases and locks on a manual clock. The token must fire before the lease
+/// can have expired, counted from when the last confirmed request was sent. It must never fire while keep-alives are
+/// answered. The TTL is 9 s, so the lease is renewed after 3 s and counts as lost after 8.55 s (95%).
 /// </summary>
 public sealed class LostTests : IAsyncLifetime
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(9), Safe = TimeSpan.FromSeconds(8.55),
         RenewedAfter = TimeSpan.FromSeconds(3);
-    // If its first request for the cluster map times out, the client pauses for 20 ms before the next one.
+    // Timers of up to 20 ms run in real time. If the client's first request for the cluster map times out, it pauses
+    // for 20 ms before the next request, and that pause would never end on the manual clock.
     private readonly ManualTimeProvider _time = new() { RealTimerMax = TimeSpan.FromMilliseconds(20) };
     private FakeCluster? _cluster;
     private KvClient? _client;

@@ -58,7 +58,8 @@ public sealed class OperationTests
         await client.PutAsync("warm", "up");
         var before = cluster.Node(1).Batches;
 
-        // Calls are batched only while an earlier request is being written.
+        // Block the stream's writes while the puts start, because the client batches calls only while an earlier
+        // request is being written.
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         writes.WriteGate = gate.Task;
         var puts = Enumerable.Range(0, 2000).Select(i => client.PutAsync($"k{i}", "v").AsTask()).ToList();

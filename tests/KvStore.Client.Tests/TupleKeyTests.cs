@@ -4,7 +4,10 @@ public sealed class TupleKeyTests
 {
     private static readonly DateTimeOffset Noon = new(2026, 3, 1, 13, 0, 0, TimeSpan.FromHours(1));
 
-    /// <summary>Values in ascending order, with the text that applications have stored.</summary>
+    /// <summary>
+    /// Key parts in ascending order, each with its encoding. Applications have stored these encodings in their keys, so
+    /// they must not change.
+    /// </summary>
     private static readonly (KvKeyPart Value, string Text)[] Ascending =
     [
         (false, "b:false"), (true, "b:true"),

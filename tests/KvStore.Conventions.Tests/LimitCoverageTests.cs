@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Conventions.Tests;
 
-/// <summary>jepsen/limits.txt names a test for every limit of the manual.</summary>
+/// <summary>Checks that jepsen/limits.txt names a test for every limit in docs/reference/limits.md.</summary>
 public sealed class LimitCoverageTests
 {
     private static readonly string[][] Table =
@@ -12,7 +12,10 @@ public sealed class LimitCoverageTests
            select line.Split('|', StringSplitOptions.TrimEntries),
     ];
 
-    /// <summary>The rows of the page's table, and its bullets and paragraphs that contain a number.</summary>
+    /// <summary>
+    /// The lines of docs/reference/limits.md that state a limit: its table rows, and all other lines that contain a
+    /// number.
+    /// </summary>
     private static readonly string[] Limits =
     [
         .. from line in File.ReadLines(Path.Combine(Repository.Root, "docs", "reference", "limits.md"))

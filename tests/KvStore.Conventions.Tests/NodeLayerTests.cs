@@ -74,7 +74,10 @@ public sealed partial class NodeLayerTests
 
     private static bool IsRootFile(string part) => part.EndsWith(".cs", StringComparison.Ordinal);
 
-    /// <summary>Interpolated strings are kept, because they contain code.</summary>
+    /// <summary>
+    /// Matches comments and string literals, which the test removes from the code. It skips interpolated strings,
+    /// because they contain code.
+    /// </summary>
     [GeneratedRegex("""//.*|(?<=[\s(])"(?:[^"\\\n]|\\.)*"(?!")""")]
     private static partial Regex CommentOrText();
 

@@ -3,8 +3,9 @@ using KvStore.Planting;
 namespace KvStore.Conventions.Tests;
 
 /// <summary>
-/// Planted bugs (docs/internals/decisions/proof.md) are edits that are stored with the simulator. The product's source
-/// must not refer to them.
+/// Checks the planted bugs, which are deliberate source edits that the simulator must detect
+/// (docs/internals/decisions/proof.md). The edits are stored with the simulator, and the product's source must not
+/// refer to them.
 /// </summary>
 public sealed class PlantedBugTests
 {
@@ -19,7 +20,8 @@ public sealed class PlantedBugTests
     }
 
     /// <summary>
-    /// If this test fails, find the changed code in the source, and update the edit that the message names.
+    /// Checks that the edit of each planted bug still applies to the source. If this test fails, update the edit that
+    /// the message names so that it matches the changed code.
     /// </summary>
     [Fact]
     public void Every_one_of_them_can_be_planted()

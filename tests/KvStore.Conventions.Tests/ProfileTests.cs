@@ -5,8 +5,8 @@ using System.Reflection.PortableExecutable;
 namespace KvStore.Conventions.Tests;
 
 /// <summary>
-/// The profile for native compilation must match the current code, because the compiler silently ignores methods that
-/// it cannot find.
+/// Checks that the profile for profile-guided optimization (PGO) of the native build still matches the code. The
+/// compiler silently ignores profiled methods that it cannot find.
 /// </summary>
 public sealed class ProfileTests
 {

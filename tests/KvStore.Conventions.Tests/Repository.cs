@@ -5,7 +5,8 @@ namespace KvStore.Conventions.Tests;
 /// <summary>The checkout that the tests were built from.</summary>
 internal static class Repository
 {
-    // The programs that were written for earlier releases are frozen.
+    // The checks skip this folder, because it holds programs that were written for earlier releases and must not
+    // change.
     private const string EarlierReleases = "/tests/releases/";
 
     private static readonly string[] Elsewhere = [EarlierReleases, "/bin/", "/obj/", "/artifacts/", "/.git/",

@@ -7,7 +7,7 @@ public sealed class StyleTests
 {
     private const int LinesMax = 500;
     private const int ColumnsMax = 120;
-    // The only file that may sync through the .NET runtime. It runs on Windows, where it cannot call libc.
+    // The only file that may flush to disk through the .NET runtime. It runs on Windows, where it cannot call libc.
     private const string ForWindows = "src/KvStore.Storage/FileSystem/ManagedFile.cs";
     // The one place where a test pauses between two checks of a condition.
     private const string Polling = "tests/KvStore.Server.Tests/EndToEnd/Patiently.cs";

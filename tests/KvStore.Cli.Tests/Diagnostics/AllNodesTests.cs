@@ -10,7 +10,9 @@ namespace KvStore.Cli.Tests.Diagnostics;
 
 public sealed class AllNodesTests
 {
-    /// <summary>An unknown method. A node responds to it as an earlier release responds to a newer call.</summary>
+    /// <summary>
+    /// A gRPC method that no node implements. Calling it simulates a call that is newer than the node's release.
+    /// </summary>
     private static readonly Method<ClockRequest, ClockResponse> Unknown = new(MethodType.Unary, "kvstore.v1.Future",
         "Clock", Marshallers.Create(request => request.ToByteArray(), ClockRequest.Parser.ParseFrom),
         Marshallers.Create(response => response.ToByteArray(), ClockResponse.Parser.ParseFrom));

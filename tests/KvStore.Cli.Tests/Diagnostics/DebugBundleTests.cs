@@ -18,7 +18,9 @@ namespace KvStore.Cli.Tests.Diagnostics;
 
 public sealed class DebugBundleTests : IAsyncLifetime
 {
-    /// <summary>Every planted secret, value and key name contains this word.</summary>
+    /// <summary>
+    /// The test stores secrets, values and key names that contain this word, to detect whether they leak into a bundle.
+    /// </summary>
     private const string Planted = "planted";
     private const string Password = $"{Planted}-password";
 
@@ -124,7 +126,10 @@ public sealed class DebugBundleTests : IAsyncLifetime
         Assert.Contains("large{prefix=\"[redacted]\",keyspace=\"a\"} 2\n", text, StringComparison.Ordinal);
     }
 
-    /// <summary>Returns a sign-in token that the cluster has issued.</summary>
+    /// <summary>
+    /// Starts the cluster and stores the secrets that must not leak. Returns a sign-in token that the cluster has
+    /// issued.
+    /// </summary>
     private async Task<string> StartAndPlantAsync()
     {
         FounderOptions[] founders = [.. _nodes.Select((node, i) => new FounderOptions

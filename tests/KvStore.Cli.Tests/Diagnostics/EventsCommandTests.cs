@@ -18,8 +18,8 @@ public sealed class EventsCommandTests
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await client.Cluster.SplitRangeAsync("m/");
         var rebuilt = await client.Cluster.ReseedReplicaAsync(node: 3, group: 1);
-        // Followers learn of a commit later than the leader. Wait for all nodes, because they would report the rebuilt
-        // replica late if the leader stopped first.
+        // Wait until every node knows of the rebuilt replica. Followers learn of a commit later than the leader, so
+        // they would report the event late if the leader stopped first.
         foreach (var server in nodes.Servers)
             await Patiently.UntilAsync(() => server.Node!.Map!.Find(new GroupId(1)) is { Wanted.Count: 0 } group
                 && group.Replicas.Any(replica => replica.Id.Value == rebuilt), "the node knows the rebuilt replica");
@@ -50,7 +50,7 @@ public sealed class EventsCommandTests
             + $"election: Group 2 elected node . in term .*, in place of node {leader}", string.Join('\n', lines));
         Assert.Distinct(lines.Where(line => line.Contains("elected") || line.Contains("The split")));
 
-        // The console reaches the other nodes through the one that serves it.
+        // The web console connects to one node only, which forwards its requests to the other nodes.
         using var channel = GrpcChannel.ForAddress(endpoint);
         var forwarded = await EventTimeline.ReadAsync(new ConsoleNodes(channel.CreateCallInvoker()),
             new(new() { Kinds = { ClusterEventKind.Node } }), Patiently.Limit, CancellationToken.None);

@@ -14,7 +14,9 @@ using static KvStore.Cli.Tests.Etcd.MigrationScene;
 
 namespace KvStore.Cli.Tests.Etcd;
 
-/// <summary>The largest values and very long keys of an etcd keyspace, with etcd's highest request size.</summary>
+/// <summary>
+/// Tests the largest values and very long keys in an etcd keyspace, at etcd's highest request size of 10 MiB.
+/// </summary>
 public sealed class LargeRecordTests : IDisposable
 {
     public const int RequestBytesMax = 10 << 20;
@@ -32,7 +34,10 @@ public sealed class LargeRecordTests : IDisposable
             node with { ValueBytesMax = RequestBytesMax, CheckpointLogMebibytes = 1, ReplicasPerGroup = replicas },
     };
 
-    /// <summary>Assert.Equal would compare the bytes one by one.</summary>
+    /// <summary>
+    /// Asserts that the entries are exactly the large value and the long key. It avoids Assert.Equal, which would
+    /// compare the megabytes one byte at a time.
+    /// </summary>
     internal static void AssertBoth(IEnumerable<KeyValue> entries) => Assert.True(
         entries.Select(each => (each.Key, each.Value)).SequenceEqual([(Bytes("large"), Value), (LongKey, Bytes("v"))]));
 
@@ -40,8 +45,8 @@ public sealed class LargeRecordTests : IDisposable
     public async Task They_survive_reclaim_a_replica_move_a_restart_and_a_restore()
     {
         using var reclaims = new ReclaimLog();
-        // With a single replica, a busy machine cannot cause an election. etcd clients would not retry a write after
-        // one.
+        // Use a single replica, so that a busy machine cannot cause an election. An etcd client would not retry a write
+        // that fails during an election.
         await using var cluster =
             await KvTestCluster.StartAsync(Options(nodes: 2, replicas: 1) with { LoggerFactory = reclaims });
         var map = await cluster.Client.Cluster.MapAsync();

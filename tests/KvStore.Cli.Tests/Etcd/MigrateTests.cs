@@ -25,7 +25,8 @@ public sealed class MigrateTests : IDisposable
         await using var scene = await StartAsync(nodes: 3);
         var leases = new Lease.LeaseClient(scene.Etcd.Channel);
         foreach (var id in (long[])[7, -7, 8]) await leases.LeaseGrantAsync(new() { ID = id, TTL = 3_600 });
-        // The keys of one deletion fill more than one batch, and their order is not that of their revisions.
+        // The DeleteRange call below removes 2,100 of these keys in one revision, which is more than one migration
+        // batch holds. The loop counts down, so that key order differs from revision order.
         for (var i = 22; i > 0; i--)
         {
             var puts = Enumerable.Range(0, 100).Select(k => new PutRequest { Key = Bytes($"m/{i}/{k}") });

@@ -52,7 +52,9 @@ internal sealed class MigrationScene(EtcdProcess etcd, KvTestCluster cluster) : 
     public Task<CliRun> RunAsync(params string[] options) =>
         CliRun.OfAsync(["etcd", "migrate", "--timeout", "60s", .. options], cluster.ConnectionString);
 
-    /// <summary>Asserts that both sides return the same keys for a revision, or for the newest one.</summary>
+    /// <summary>
+    /// Asserts that etcd and KvStore return the same keys at a revision. Revision 0 means the newest revision.
+    /// </summary>
     public async Task AssertEqualAsync(long revision = 0)
     {
         var request = new RangeRequest { Key = Unbounded, RangeEnd = Unbounded, Revision = revision };

@@ -10,7 +10,7 @@ public sealed class SnapshotFileTests
 {
     private const int ChecksumBytes = 32;
 
-    /// <summary>Three puts per revision, all with one lease.</summary>
+    /// <summary>Returns the content of a snapshot with three puts per revision. All keys share one lease.</summary>
     internal static SnapshotContent Content(int records, int valueBytes = 10) => new(
         (records + 2) / 3 + 1, Compaction: 0, Enumerable.Range(0, records).Select(i => new KeyValue
         {
@@ -60,7 +60,10 @@ public sealed class SnapshotFileTests
         string message) => Assert.Contains(message, Assert.Throws<InvalidDataException>(
             () => new SnapshotFile(new MemoryStream(BumpedFile(version, bumpedTo: 1_000, compaction)))).Message);
 
-    /// <summary>A leaf holds two of these records, and a branch is written at the 102nd leaf.</summary>
+    /// <summary>
+    /// The record counts cover the shapes of the bbolt B+ tree. A leaf page holds two records of this size, and the
+    /// writer completes a branch page at the 102nd leaf.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(3)]

@@ -13,7 +13,10 @@ using static KvStore.Cli.Tests.Etcd.MigrationScene;
 
 namespace KvStore.Cli.Tests.Etcd;
 
-/// <summary><c>kvctl etcd restore</c> and <c>etcdctl snapshot save</c>, with a real etcd at both ends.</summary>
+/// <summary>
+/// Tests <c>kvctl etcd restore</c> with snapshots from a real etcd, and <c>etcdctl snapshot save</c> by restoring
+/// KvStore's snapshots into a real etcd.
+/// </summary>
 public sealed class SnapshotTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-snapshot-").FullName;
@@ -200,7 +203,10 @@ public sealed class SnapshotTests : IDisposable
             .WatchAsync(KvRange.All, new() { FromRevision = 3 }).FirstAsync());
     }
 
-    /// <summary>Checks a keyspace with one key from revision 2, whose revision was then raised.</summary>
+    /// <summary>
+    /// Asserts that the etcd keyspace is at the given revision and is compacted up to it. The keyspace must hold a
+    /// single key, which was written at revision 2.
+    /// </summary>
     private static async Task AssertCompactedAtAsync(KvTestCluster cluster, long revision)
     {
         using var channel = EtcdProcess.Connect(cluster.Endpoints[0]);
@@ -216,7 +222,10 @@ public sealed class SnapshotTests : IDisposable
         Assert.Equal(2, Assert.Single(await EventsAsync(channel, revision + 1, revision + 1)).PrevKv.ModRevision);
     }
 
-    /// <summary>Writes enough for a tree of three levels with overflow pages, and returns the last revision.</summary>
+    /// <summary>
+    /// Writes enough data to give etcd's bbolt file a B+ tree of three levels with overflow pages. Returns the last
+    /// revision.
+    /// </summary>
     private static async Task<long> WriteAsync(GrpcChannel channel, long lease)
     {
         var (keys, leases) = (new KV.KVClient(channel), new Lease.LeaseClient(channel));
@@ -299,7 +308,10 @@ public sealed class SnapshotTests : IDisposable
         return run.Error;
     }
 
-    /// <summary>From etcd 3.5 on, the commands that work on files belong to etcdutl.</summary>
+    /// <summary>
+    /// Runs etcdctl. Commands that work on snapshot files run with etcdutl if it exists, because etcd 3.5 moved them
+    /// there.
+    /// </summary>
     private static async Task EtcdctlAsync(params string[] arguments)
     {
         var folder = Path.GetDirectoryName(EtcdProcess.Program)!;

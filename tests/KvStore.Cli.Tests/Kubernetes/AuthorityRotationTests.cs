@@ -6,14 +6,15 @@ using KvStore.Cli.Kubernetes;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
-/// <summary>A CA is replaced by one with the same name and a new key.</summary>
+/// <summary>Tests the rotation of a CA to a new CA that has the same name and a different key.</summary>
 public sealed class AuthorityRotationTests : IDisposable
 {
     private readonly FakeKubernetes _kubernetes = new();
     private readonly ScratchDirectory _authorities = new();
 
     /// <summary>
-    /// The versions of the secrets that pods may still be using: all that have existed since the rotation last paused.
+    /// The certificates that pods may still be using. The set holds every version of the mounted secrets that has
+    /// existed since the rotation last waited for pods to reload them.
     /// </summary>
     private readonly HashSet<IssuedCertificate> _loaded = [];
 
@@ -54,7 +55,8 @@ public sealed class AuthorityRotationTests : IDisposable
         await ReplaceAuthorityAsync("new", days: 90);
         if (source.EndsWith("one certificate", StringComparison.Ordinal))
             _kubernetes.Objects.Remove($"{Release.Secrets}/kv-2-tls.issued");
-        // Helm's hooks do not wait, so they must not replace any certificate.
+        // The next two calls run like Helm hooks, which do not wait for pods to reload their secrets. They must
+        // therefore not replace any certificate.
         await _kubernetes.Hooks.PrepareAsync(3, null, ["app"], publisher, default);
         await _kubernetes.Hooks.RenewAsync(["app"], renewal, default);
         await _kubernetes.Hooks.RenewAsync(["app"], renewal with { AwaitPropagation = PauseAsync }, default);

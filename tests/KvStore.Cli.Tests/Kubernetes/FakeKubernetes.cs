@@ -6,7 +6,10 @@ using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
-/// <summary>An API server in memory, with one release. tests/scripts/chart.sh uses the real one.</summary>
+/// <summary>
+/// An in-memory fake of the Kubernetes API server, with one Helm release. tests/scripts/chart.sh tests against a real
+/// API server.
+/// </summary>
 internal sealed class FakeKubernetes : HttpMessageHandler
 {
     private readonly Lock _lock = new();
@@ -27,13 +30,16 @@ internal sealed class FakeKubernetes : HttpMessageHandler
     /// <summary>The successful requests that changed something, as "METHOD PATH".</summary>
     public List<string> Changes { get; } = [];
 
-    /// <summary>Returns the status with which a request, given as "METHOD PATH", fails.</summary>
+    /// <summary>
+    /// Injects failures. It receives a request as "METHOD PATH", and returns an error status, or null to serve the
+    /// request.
+    /// </summary>
     public Func<string, HttpStatusCode?> Failure { get; set; } = _ => null;
 
     /// <summary>Simulates a controller that acts before a request, given as "METHOD PATH", is served.</summary>
     public Func<string, Task> BeforeRequest { get; set; } = _ => Task.CompletedTask;
 
-    /// <summary>The output of the jobs.</summary>
+    /// <summary>The output of the chart's jobs.</summary>
     public StringWriter Log { get; } = new();
 
     public CommandContext Context => new(new CliConsole(Stream.Null, Log, Stream.Null, _ => null),

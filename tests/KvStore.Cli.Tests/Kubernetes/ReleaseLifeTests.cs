@@ -10,7 +10,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
-/// <summary>The jobs of the chart with real nodes, which start from the secrets as the chart's pods do.</summary>
+/// <summary>
+/// Runs the Helm chart's jobs against real nodes. The nodes get their configuration from the release's secrets, as the
+/// chart's pods do.
+/// </summary>
 public sealed class ReleaseLifeTests : IAsyncLifetime
 {
     private const int NodesMax = 4;
@@ -76,7 +79,8 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         await RollAsync();
         await Patiently.UntilAsync(async () => (await ReplicasOfAsync(4)).Count > 1, "node 4 holds data");
 
-        // A scale-down that was interrupted during the drain is reverted.
+        // Simulate a scale-down that was interrupted during the drain. Preparing four nodes again must reactivate node
+        // 4.
         await (await ReleaseRecord.ReadAsync(_kubernetes.Api, Release, default)).MarkRetiringAsync([4], default);
         await _admin.Client.Cluster.DrainNodeAsync(4);
         await _kubernetes.PrepareAsync(4);

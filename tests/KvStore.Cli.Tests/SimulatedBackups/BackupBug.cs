@@ -9,7 +9,9 @@ public enum BackupBug
     None,
     /// <summary>Files reach the storage after the manifest that names them.</summary>
     ManifestBeforeFiles,
-    /// <summary>A new leader reports only the newest write.</summary>
+    /// <summary>
+    /// After a leader change, a read of the history returns only the newest write and skips the earlier writes.
+    /// </summary>
     GapAfterLeaderChange,
     /// <summary>The retention hold advances beyond the data that has been saved.</summary>
     HoldAheadOfFiles,

@@ -34,8 +34,8 @@ public sealed class BackupFaultTests
         var at = scene.Covered.Single().Until;
         var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
-        // The steps of a restore raise the counters, write the marker and load the keys. The last step completes the
-        // restore, so the loop kills kvctl only after the earlier ones.
+        // Kill kvctl after each step of the restore in turn: raising the counters, writing the restore marker and
+        // loading the keys. The loop omits the last step, because that step completes the restore.
         var last = scene.Life.Steps - before;
         Assert.InRange(last, 5, whole.Count + 3);
         for (var step = 1; step < last; step++)

@@ -16,8 +16,8 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// Seeded mutations of backup files. Checksums stop almost every mutation of stored bytes, so each layer below them is
-/// also mutated on its own, with valid checksums.
+/// Tests the readers of backup files with seeded random mutations. Checksums reject almost every mutation of the stored
+/// bytes, so the tests also mutate the content of each inner layer and store it with valid checksums.
 /// </summary>
 public sealed class BackupMutationTests : IDisposable
 {

@@ -13,8 +13,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// A virtual cluster under write load that retains almost no history by default, and a kvctl that backs it up. This
-/// class also serves as kvctl's clock.
+/// A test fixture with a virtual cluster under write load, and kvctl's code to back it up. By default, the cluster
+/// retains almost no history. This class also serves as kvctl's clock.
 /// </summary>
 internal sealed class BackupScene : TimeProvider, IDisposable
 {

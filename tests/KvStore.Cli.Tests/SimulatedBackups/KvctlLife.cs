@@ -1,8 +1,8 @@
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// Makes kvctl fail right after its n-th step, before it learns the step's outcome. A step is any change to the storage
-/// or a cluster, so all failures between the same two steps are equivalent.
+/// Counts kvctl's steps and injects a failure right after a chosen step, before kvctl learns the outcome. A step is any
+/// change to the backup storage or to a cluster. A failure anywhere else between two steps would leave the same state.
 /// </summary>
 internal sealed class KvctlLife
 {

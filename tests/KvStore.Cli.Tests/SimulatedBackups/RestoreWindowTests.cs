@@ -41,7 +41,10 @@ public sealed class RestoreWindowTests : TimeProvider
         Assert.InRange(_inFlightMax * ValueBytes, 0, mebibytesMax << 20);
     });
 
-    /// <summary>Each file has only two batches, so the restore must not wait at the end of a file.</summary>
+    /// <summary>
+    /// Sends the entries as a restore would, file by file. Each file has only two batches, so the link stays busy only
+    /// if the batcher does not wait for responses at the end of a file.
+    /// </summary>
     private static async Task RestoreAsync(EntryBatcher batcher)
     {
         var entry = new BackupEntry("default", "key", new byte[ValueBytes], Lease: null, Version: 1);

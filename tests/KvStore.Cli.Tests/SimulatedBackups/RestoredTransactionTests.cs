@@ -23,7 +23,7 @@ public sealed class RestoredTransactionTests
         using var scene = new BackupScene(1, nodes: 3);
         foreach (var (node, seconds) in scene.World.Nodes.Zip([-3.3, 0, 2.6]))
             node.WallClockError = TimeSpan.FromSeconds(seconds);
-        // Often drop the last step of a transaction, so that plain writes overtake it before that step is retried.
+        // Often drop FinishPart, the last step of a transaction, so that plain writes overtake it before it is retried.
         scene.World.Network.Filter = (_, _, frame) =>
             frame.Calls.All(call => call.Command?.FinishPart is null) || scene.Random.Chance(60);
         foreach (var pair in Pairs) _ = WriteAsync(scene, pair);

@@ -20,8 +20,8 @@ using KvNode = KvStore.Node.KvNode;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// Replaces the SDK for kvctl with a virtual cluster. Each call runs the cluster until a node responds, so all of kvctl
-/// runs on one thread.
+/// Implements kvctl's cluster interfaces on a virtual cluster instead of the SDK. Each call advances the simulation
+/// until a node responds, so all of kvctl runs on one thread.
 /// </summary>
 internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : IBackupCluster, IKvHistory
 {
@@ -47,7 +47,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>A keyspace that is missing from the map that kvctl receives, but that other nodes report.</summary>
     public string? NewerKeyspace { get; set; }
 
-    /// <summary>A range whose retention hold requests get no response.</summary>
+    /// <summary>The id of a range whose retention hold requests fail as if it had no leader.</summary>
     public ulong Unreachable { get; set; }
 
     /// <summary>
@@ -158,7 +158,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         CancellationToken cancellationToken) =>
         WriteAsync(RangeOf(keyspace, key), new Command { Put = PutOf(key, value, options) });
 
-    /// <summary>The commands are short, so that a fault can interrupt the load.</summary>
+    /// <summary>
+    /// Loads at most three entries per command, so that an injected fault can interrupt the load partway.
+    /// </summary>
     public async Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries,
         CancellationToken cancellationToken)
     {
@@ -303,7 +305,10 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public Task<T> Step<T>(Func<KvNode, Task<T>> call) => Task.FromResult(life.Step(() => Ask(call)));
 
-    /// <summary>Tries random nodes until one responds, including deposed leaders and nodes without a replica.</summary>
+    /// <summary>
+    /// Sends the call to random nodes until a node responds. The choice includes deposed leaders and nodes without a
+    /// replica.
+    /// </summary>
     private T Ask<T>(Func<KvNode, Task<T>> call)
     {
         for (var end = world.Clock.Now + TimeSpan.FromSeconds(5); world.Clock.Now < end;)

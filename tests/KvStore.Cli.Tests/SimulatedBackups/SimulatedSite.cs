@@ -7,7 +7,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>The standby calls on a virtual cluster that has only the built-in keyspaces.</summary>
+/// <summary>Implements the standby API on a virtual cluster that has only the built-in keyspaces.</summary>
 internal sealed class SimulatedSite(SimulatedCluster cluster) : IKvStandby, IFencedChanges
 {
     /// <summary>Whether a promotion fails at its restore step, when it can no longer be aborted.</summary>

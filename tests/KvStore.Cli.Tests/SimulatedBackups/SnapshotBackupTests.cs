@@ -152,7 +152,9 @@ public sealed class SnapshotBackupTests
         return scene;
     }
 
-    /// <summary>Writes the first and the last range often enough that the leaders want to compact them.</summary>
+    /// <summary>
+    /// Overwrites a key in the first and in the last range often enough to make their history due for compaction.
+    /// </summary>
     private static void Overwrite(BackupScene scene, string value)
     {
         for (var i = 0; i < 5; i++)

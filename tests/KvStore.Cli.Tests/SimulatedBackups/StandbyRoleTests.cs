@@ -10,7 +10,8 @@ using static KvStore.Cli.Tests.SimulatedBackups.StandbyScene;
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
 /// <summary>
-/// Tests the rules that a standby's groups enforce themselves, whatever a client or a follower sends.
+/// Tests the rules that a standby cluster's Raft groups enforce on every request, whether it comes from a client or
+/// from the <c>StandbyFollower</c> that applies the backup.
 /// </summary>
 public sealed class StandbyRoleTests
 {

@@ -12,7 +12,10 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>A <see cref="BackupScene"/> with a standby, whose virtual time advances only during its calls.</summary>
+/// <summary>
+/// A test fixture that adds a standby cluster to a <see cref="BackupScene"/>. The standby's virtual time advances only
+/// during calls to the standby.
+/// </summary>
 internal sealed class StandbyScene : IDisposable
 {
     public static readonly TimeSpan Wait = TimeSpan.FromSeconds(20);
@@ -49,14 +52,16 @@ internal sealed class StandbyScene : IDisposable
     public StandbyFollower NewFollower(KvStandbyOptions? options = null) =>
         new(Standby, Backup, options ?? new(), Source, Source.Notices);
 
-    /// <summary>Lets the backup run for some seconds, and then the follower until it has caught up.</summary>
+    /// <summary>
+    /// Runs the backup for the given number of seconds, and then runs the follower until the standby has caught up.
+    /// </summary>
     public void Follow(int seconds)
     {
         Source.Save(seconds);
         for (var hasAdvanced = true; hasAdvanced;) hasAdvanced = Done(Follower.StepAsync(default));
     }
 
-    /// <summary>Returns the recovery point in Unix seconds.</summary>
+    /// <summary>Promotes the standby, and returns its recovery point in Unix seconds.</summary>
     public long Promote(FollowedBackup? backup, KvPromotionOptions? options = null) =>
         Done(new Promotion(Standby, backup, Source, Source.Notices, SaveAsync).RunAsync(options ?? new(), default))
             .ToUnixTimeSeconds();
@@ -67,7 +72,10 @@ internal sealed class StandbyScene : IDisposable
         return Task.CompletedTask;
     }).RunAsync(Primary, Wait, default));
 
-    /// <summary>Runs an action that is killed after some steps. Returns false if it finished before that.</summary>
+    /// <summary>
+    /// Runs an action, and simulates a kill of kvctl after the given number of steps. Returns false if the action
+    /// finished before the kill.
+    /// </summary>
     public bool Kills(int steps, Action action)
     {
         Life.FailAfter(steps, new IOException("killed"));
@@ -78,7 +86,9 @@ internal sealed class StandbyScene : IDisposable
         return hasFailed;
     }
 
-    /// <summary>Checks that the standby has the writes before a second, and no later ones.</summary>
+    /// <summary>
+    /// Asserts that the standby has the writes from before the given Unix second, and no later writes.
+    /// </summary>
     public void Check(long second) => Source.Writes.Check(second, Cluster.Entries("default"));
 
     public KvEntry? Find(string key) =>

@@ -41,13 +41,16 @@ internal sealed class FakeBucket : IAsyncDisposable
     /// <summary>The number of following writes that are answered with 409 ConditionalRequestConflict.</summary>
     public int WritesToConflict { get; set; }
 
-    /// <summary>Turns versioning on. Like MinIO, the store refuses a write beyond this many versions.</summary>
+    /// <summary>
+    /// The maximum number of versions per object, or null to disable versioning. Like MinIO, the store refuses a write
+    /// that would exceed the limit.
+    /// </summary>
     public int? VersionsMax { get; set; }
 
     /// <summary>Whether the store refuses to delete object versions, with 403 AccessDenied.</summary>
     public bool ProtectsVersions { get; set; }
 
-    /// <summary>The warnings of the storages that <see cref="Open"/> has returned.</summary>
+    /// <summary>The warnings that were reported by any <c>S3Storage</c> returned from <see cref="Open"/>.</summary>
     public ConcurrentQueue<string> Warnings { get; } = new();
 
     /// <summary>Whether the next write takes effect but is answered with an error.</summary>
@@ -62,8 +65,8 @@ internal sealed class FakeBucket : IAsyncDisposable
     public int WritesToThrottle { get; set; }
 
     /// <summary>
-    /// The only session token that has not expired, or null to accept any. The store's STS issues it in exchange for a
-    /// web identity token with the same text.
+    /// The only session token that the store accepts, or null to accept any. Other tokens count as expired. The fake
+    /// Security Token Service (STS) issues this token in exchange for a web identity token with the same text.
     /// </summary>
     public string? ValidToken { get; set; }
 

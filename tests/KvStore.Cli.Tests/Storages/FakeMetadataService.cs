@@ -5,12 +5,12 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Cli.Tests.Storages;
 
 /// <summary>
-/// Takes the place of the instance metadata service for the whole test process, before the AWS SDK reads its settings.
-/// A lookup therefore stays on loopback, where a test can detect it.
+/// A fake EC2 instance metadata service for the whole test process. It is installed before the AWS SDK reads its
+/// settings, so any metadata lookup stays on loopback, where a test can detect it.
 /// </summary>
 internal static class FakeMetadataService
 {
-    /// <summary>The environment variable with which the AWS SDK's lookups are disabled in a whole process.</summary>
+    /// <summary>The environment variable that disables the AWS SDK's metadata lookups for the whole process.</summary>
     public const string Switch = "AWS_EC2_METADATA_DISABLED";
 
     private static readonly TcpListener Listener = new(IPAddress.Loopback, 0);

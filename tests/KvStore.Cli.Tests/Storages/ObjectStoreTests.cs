@@ -48,7 +48,8 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         using var storage = _bucket.Open(_time);
         Assert.True(storage.ChargesPerRequest);
         await using var held = await storage.LockAsync(LogFolder.Parent, default);
-        // An earlier release of kvctl takes over the lock if the object "lock" is unchanged for 15 s.
+        // The holder must keep rewriting the object "log/lock", because an earlier release of kvctl takes over a lock
+        // that is unchanged for 15 s.
         for (var second = 5; second <= 15; second += 5)
         {
             var before = await storage.ReadAsync("log/lock", default);

@@ -4,7 +4,9 @@ using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
 
-/// <summary>Covers the contract of every storage, and how a bucket upholds it during failures.</summary>
+/// <summary>
+/// Tests the contract that every backup storage must meet, and that the S3 storage still meets it during failures.
+/// </summary>
 public sealed class StorageTests : IAsyncLifetime
 {
     private static readonly byte[] One = [1], Two = [2, 2];

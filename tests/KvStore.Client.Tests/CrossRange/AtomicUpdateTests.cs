@@ -7,7 +7,10 @@ using TransactionRequest = KvStore.Protocol.V1.TransactionRequest;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Most tests run on both transports, and with the fallback of a client that sees cluster version 4.</summary>
+/// <summary>
+/// Tests atomic updates. Most tests run on the session and unary transports, and also with a client that sees cluster
+/// version 4 and therefore uses the SDK's fallback for older clusters.
+/// </summary>
 public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
 {
     private const string First = "00000000000000000001", Second = "00000000000000000002";

@@ -5,7 +5,10 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>The node would accept all of these calls, so any refusal comes from the client's own check.</summary>
+/// <summary>
+/// Tests the SDK's check of the cluster version. The client sees version 2, but the node would accept all of these
+/// calls, so any refusal comes from the client.
+/// </summary>
 public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
 {
     private readonly RecordedCalls _calls = new() { ClusterVersion = 2 };

@@ -9,8 +9,9 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// Transactions that take turns on the key "a". The clock of the client's hot-key queues is stopped, so the key stays
-/// hot and no shared commit is closed by a timeout. The version of a key counts its commits.
+/// Tests transactions that queue in the client for their turn on the contended ("hot") key "a". The queue's clock is
+/// stopped, so the key stays hot and no timeout closes a shared commit (<c>KvRunOptions.ShareCommit</c>). The tests
+/// count commits by reading a key's version.
 /// </summary>
 public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
 {
@@ -239,7 +240,8 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
     {
         await using var client = ConnectWithStillClock();
         var (stream, other) = (new KvEventStream(client, "s"), new KvEventStream(Client, "s"));
-        // The second attempt of this append holds the turn while the others arrive.
+        // The first attempt conflicts, so the second attempt takes the turn on the hot key. The other appends start
+        // during that attempt and queue behind it.
         List<Task<long>> appends = [];
         await client.RunAsync(async tx =>
         {
@@ -325,7 +327,10 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         await tx.IncrementAsync("u");
     }
 
-    /// <summary>Starts transactions while an earlier one, which increments "a", holds the turn.</summary>
+    /// <summary>
+    /// Calls <c>start</c> while a transaction that increments "a" holds the turn on that key, so that the transactions
+    /// started by <c>start</c> have to queue.
+    /// </summary>
     private static T Queue<T>(KvClient client, Func<T> start)
     {
         var queued = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -345,7 +350,10 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
     private KvClient ConnectWithStillClock() =>
         new([Node.Endpoint], new KvClientOptions { Timeout = Patiently.Limit }) { HotKeys = new HotKeys(_time) };
 
-    /// <summary>Returns a client that has lost a conflict on "a", which then has the value 0 and version 2.</summary>
+    /// <summary>
+    /// Returns a client that treats "a" as a hot key, because it has had a conflict on it. The key then has the value 0
+    /// and version 2.
+    /// </summary>
     private async Task<KvClient> ConnectHotAsync()
     {
         var client = ConnectWithStillClock();

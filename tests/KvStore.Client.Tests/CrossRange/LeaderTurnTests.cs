@@ -9,7 +9,10 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Transactions of separate clients that take turns on the key "a" at its leader.</summary>
+/// <summary>
+/// Tests transactions of separate clients that contend for the key "a". The leader of the key's range queues them, and
+/// grants a turn to one transaction at a time.
+/// </summary>
 public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
 {
     private static readonly ByteString A = ByteString.CopyFromUtf8("a");
@@ -86,8 +89,8 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
     }
 
     /// <summary>
-    /// Queues many requests for a turn on the key "a". Each granted turn writes 7, until gets report the key as
-    /// contended.
+    /// Makes the leader report the key "a" as contended. Queues 30 requests for a turn, and writes the value 7 in each
+    /// granted turn until a get reports the contention.
     /// </summary>
     private static async Task ContendAsync(V1.Kv.KvClient kv, CancellationToken leave)
     {

@@ -3,7 +3,10 @@ using Grpc.Core.Interceptors;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>Once armed, replaces the next answer to a transaction or on a stream with a connection error.</summary>
+/// <summary>
+/// Simulates a lost response. After <c>Arm</c> is called, the next response to a transaction, or the next response on a
+/// stream, is replaced with a connection error.
+/// </summary>
 internal sealed class LostAnswer : Interceptor
 {
     private int _isArmed;

@@ -5,8 +5,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// The recipes that use atomic updates. To test that they can share their keys with release 0.4.0, the tests repeat
-/// the writes of that release.
+/// Tests the recipes that use atomic updates. Some tests also write the keys as release 0.4.0 does, to check that both
+/// releases can share a recipe's keys.
 /// </summary>
 public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
 {

@@ -10,8 +10,8 @@ using KvStore.Server.Tests.EndToEnd;
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// Tests whether a job runs without its attempt being counted when the write that records its start is refused for lack
-/// of space.
+/// Tests taking a job when the write that counts its attempt is refused for lack of space. Depending on the case, the
+/// worker either retries that write or runs the job without counting the attempt.
 /// </summary>
 public sealed class RefusedStartTests(SingleNode node) : CrossRangeTest(node)
 {

@@ -7,7 +7,7 @@ namespace KvStore.Client.Tests.CrossRange;
 /// <summary>Tests the operations of a RunAsync body when there are no conflicts.</summary>
 public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
 {
-    /// <summary>Two of the keys are adjacent, which leaves no room for an interval between them.</summary>
+    /// <summary>The keys "a" and "a\0" are adjacent: no other key sorts between them.</summary>
     private static readonly string[] Keys = ["a", "a\0", "b/1", "g", "h", "m/1", "n", "o", "t", "u/1", "u/2"];
 
     [Fact]

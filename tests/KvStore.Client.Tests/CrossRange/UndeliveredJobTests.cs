@@ -11,7 +11,8 @@ using Microsoft.Extensions.Hosting;
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// A job that is allowed one attempt can still run if that attempt was counted but the job never reached a handler.
+/// Tests that a job with <c>MaxAttempts</c> = 1 still runs if its attempt was counted but the job never reached a
+/// handler.
 /// </summary>
 public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
 {
@@ -27,11 +28,11 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
     {
         var queue = new KvWorkQueue(Client, _name, OneAttempt);
         for (var i = 0; i < 8; i++) await queue.EnqueueAsync("job");
-        // The second round starts jobs that have been put back before.
+        // In the second round, the worker takes jobs that the first round has returned to the queue.
         for (var round = 0; round < 2; round++)
         {
             var stopping = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
-            // A worker's first transaction is the one that counts its attempts.
+            // Intercept the worker's first transaction, which counts the attempts of the jobs that it has taken.
             var start = new Before<TransactionRequest>();
             await using var client = Connect(start, KvTransport.Unary);
             await using var services = new ServiceCollection().AddSingleton<IKvClient>(client)
@@ -44,7 +45,8 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
                     options => (options.Concurrency, options.Queue, options.TimeToLive) = (8, OneAttempt, Hour))
                 .BuildServiceProvider();
             var worker = services.GetRequiredService<IHostedService>();
-            // The service runs before StartAsync has returned, and StopAsync does nothing until then.
+            // The action must wait until StartAsync has returned. The worker already runs before that, but StopAsync
+            // would have no effect yet.
             using var started = new ManualResetEventSlim();
             start.IsEnabled = !failsToCreate;
             start.Action = () =>

@@ -1,9 +1,9 @@
 namespace KvStore.Client.Tests.Fakes;
 
 /// <summary>
-/// The system clocks, with offsets. A test advances the monotonic clock to make distant deadlines due at once,
-/// regardless of the machine's speed. That clock also keeps running, so retries still happen after their backoff. The
-/// wall clock is not advanced, and has a fixed offset that the test chooses.
+/// A <c>TimeProvider</c> that adds offsets to the system clocks. A test can advance the monotonic clock to make distant
+/// deadlines expire at once. The monotonic clock also keeps running, so retries still happen after their backoff. The
+/// wall clock has a fixed offset, <c>wallClockOff</c>, and is not affected by advancing.
 /// </summary>
 internal sealed class ClientClock(TimeSpan wallClockOff = default) : TimeProvider
 {

@@ -28,7 +28,10 @@ public enum Fate
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
 internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
 {
-    /// <summary>Much longer than the client's own backoff after its first attempts.</summary>
+    /// <summary>
+    /// The retry delay that the node requests when it refuses a call. It is much longer than the client's own initial
+    /// backoff, so that a test can tell the two apart.
+    /// </summary>
     public const uint RetryAfterMilliseconds = 200;
 
     private readonly ConcurrentQueue<Fate> _fates = new();

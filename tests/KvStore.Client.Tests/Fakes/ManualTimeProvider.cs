@@ -41,7 +41,8 @@ internal sealed class ManualTimeProvider : TimeProvider
     }
 
     /// <summary>
-    /// Completes when a timer is set for exactly this time, which shows that its owner has read the current time.
+    /// Completes when a timer is due at exactly the given time. A test awaits this before it advances the clock, to be
+    /// sure that the timer's owner has already read the current time.
     /// </summary>
     public Task UntilTimerIsSetAsync(TimeSpan due)
     {
@@ -54,7 +55,10 @@ internal sealed class ManualTimeProvider : TimeProvider
         }
     }
 
-    /// <summary>Simulates a process pause between reading the clock and setting a timer of this length.</summary>
+    /// <summary>
+    /// Simulates a process pause between reading the clock and setting a timer: when a timer is next set for
+    /// <c>dueTime</c>, the clock first advances by <c>time</c>.
+    /// </summary>
     public void StandStillBeforeTimer(TimeSpan dueTime, TimeSpan time)
     {
         lock (_gate) _standstill = (dueTime, time);

@@ -3,7 +3,10 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Jobs and events in a transaction that was not started through the recipe's own client.</summary>
+/// <summary>
+/// Tests enqueuing jobs and appending events in a transaction that was started by a different client than the queue or
+/// event stream uses.
+/// </summary>
 public sealed class ForeignTransactionTests(SingleNode node) : SharedNode(node)
 {
     private KvWorkQueue Queue => new(Client, "q");

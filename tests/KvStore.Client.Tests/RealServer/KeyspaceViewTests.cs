@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Recipes in other keyspaces than the default one, and the scope of their locks.</summary>
+/// <summary>
+/// Tests recipes in keyspaces other than "default", and whether different keyspaces share their locks.
+/// </summary>
 public sealed class KeyspaceViewTests(SingleNode node) : SharedNode(node)
 {
     private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(1) };

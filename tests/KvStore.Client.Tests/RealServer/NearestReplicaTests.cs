@@ -3,12 +3,16 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Three real nodes, of which the client finds some further away than others.</summary>
+/// <summary>
+/// Tests how the client chooses the nearest replica among three real nodes with simulated round-trip times.
+/// </summary>
 public sealed class NearestReplicaTests : IAsyncLifetime
 {
     private const string Key = "key";
 
-    /// <summary>These round trips are so long that no real delay can change their order.</summary>
+    /// <summary>
+    /// Simulated round-trip times. They are so long that no real delay can change which node is nearest.
+    /// </summary>
     private static readonly TimeSpan Middle = TimeSpan.FromMinutes(1), Far = TimeSpan.FromMinutes(3);
 
     private readonly DistantNode[] _links = [new(), new(), new()];
@@ -144,7 +148,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
             "every node has published its region");
         await _client.Keyspaces.PlaceAsync("default",
             new KvPlacement { LeaderRegions = ["r1"], Replicas = 1, ReadRegions = ["r3"] });
-        // Only the probes make the client fetch the map that has the read replica.
+        // Only a latency probe makes the client fetch the new cluster map, which lists the read replica.
         await Patiently.UntilAsync(async () =>
         {
             await _client.Dispatcher.Nearest.ProbeAsync(Group, TimeSpan.Zero);

@@ -9,7 +9,10 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>A gRPC client that uses a lease or a session in the wrong group is told a remedy that works.</summary>
+/// <summary>
+/// Tests the errors that a gRPC client gets for using a lease or a session in the wrong Raft group. The remedy that
+/// each error suggests must work.
+/// </summary>
 public sealed partial class OtherGroupErrorTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
     private readonly GrpcChannel _channel = GrpcChannel.ForAddress(node.Endpoint);

@@ -2,7 +2,9 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>The tests have their own node, because a compaction concerns all keys of a range.</summary>
+/// <summary>
+/// Tests queries and compaction. The tests have their own node, because a compaction affects all keys of a range.
+/// </summary>
 public sealed class QueryTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Fact]

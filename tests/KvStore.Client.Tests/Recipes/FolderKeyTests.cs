@@ -4,7 +4,9 @@ using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Client.Tests.Recipes;
 
-/// <summary>Some tools make a key for each folder, which ends with '/'.</summary>
+/// <summary>
+/// Tests that the configuration provider ignores keys that end with '/'. Some tools create such a key for each folder.
+/// </summary>
 public sealed class FolderKeyTests
 {
     [Fact]

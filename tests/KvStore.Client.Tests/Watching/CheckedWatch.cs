@@ -36,7 +36,7 @@ internal sealed class CheckedWatch : IAsyncDisposable
 
     public void Advance(TimeSpan time) => _clock.Advance(time);
 
-    /// <summary>Closes the watch if it is open, and opens one at the last token.</summary>
+    /// <summary>Closes the watch if it is open, and opens a new watch from the last resume token.</summary>
     public async Task OpenAsync()
     {
         await CloseAsync();
@@ -48,9 +48,10 @@ internal sealed class CheckedWatch : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the client watches every key again after the cluster has ended some of its watches. A range whose
-    /// events have filled the buffer stays unwatched until a batch is taken, and that batch may need the cluster's
-    /// answer for another range. With a one-byte buffer, an unanswered request therefore ends the wait too.
+    /// Waits until the client watches every key again after the cluster has cancelled some of its watches. With a
+    /// one-byte buffer, the wait also ends when a watch request is unanswered, because it could otherwise deadlock: a
+    /// range whose events have filled the buffer stays unwatched until the test takes a batch, and that batch may need
+    /// the cluster's answer for another range.
     /// </summary>
     public Task UntilCoveredAsync() => Patiently.UntilAsync(async () =>
     {

@@ -17,7 +17,7 @@ internal sealed class ModelCluster() : ChannelBase(Address)
     private readonly Lock _gate = new();
     private readonly List<Range> _ranges = [new(1, Keys)];
     private readonly List<Registration> _watches = [];
-    /// <summary>Supplies the range ids, and is also the map's revision.</summary>
+    /// <summary>The last range id that was assigned. It also serves as the revision of the cluster map.</summary>
     private ulong _lastId = 1;
 
     /// <summary>Every write. The writes of each key are in revision order.</summary>
@@ -75,7 +75,7 @@ internal sealed class ModelCluster() : ChannelBase(Address)
         });
     }
 
-    /// <summary>Sends the next update of a watch of the key, if there is one.</summary>
+    /// <summary>Picks a random watch that covers the key, if any exists, and sends its next update.</summary>
     public void Serve(char key, Random random)
     {
         lock (_gate)
@@ -90,7 +90,7 @@ internal sealed class ModelCluster() : ChannelBase(Address)
             foreach (var watch in _watches.ToArray()) Serve(watch, revisionsMax: int.MaxValue);
     }
 
-    /// <summary>Ends the watches of a key, as a replica that lags does.</summary>
+    /// <summary>Fails the watches that cover the key with Unavailable, as a lagging replica does.</summary>
     public void Interrupt(char key)
     {
         lock (_gate)

@@ -17,7 +17,8 @@ public sealed class NodeChannelTests
         var node = new SingleNode();
         using var channel = NodeChannel.Open(node.Endpoint);
         var client = new Kv.KvClient(channel);
-        // If the channel had a backoff, each failure would double it.
+        // Fail several calls first. If the channel had a reconnect backoff, each failure would double it, and the call
+        // after the node's start would be delayed.
         for (var i = 0; i < 6;
              i++)
             await Expect.StatusAsync(StatusCode.Unavailable, () => client.GetAsync(Get).ResponseAsync);
@@ -104,7 +105,9 @@ public sealed class NodeChannelTests
         public void Failed(HttpRequestException failure) => Assert.Fail(failure.Message);
     }
 
-    /// <summary>A connection whose calls the test answers.</summary>
+    /// <summary>
+    /// An HTTP handler that leaves each request pending until the test completes its entry in <c>Calls</c>.
+    /// </summary>
     private sealed class Held : HttpMessageHandler
     {
         public List<TaskCompletionSource<HttpResponseMessage>> Calls { get; } = [];
