@@ -1,4 +1,7 @@
-"""Runs every scenario through every SDK, and with its planted fault. tests/scripts/clients.sh starts the clusters."""
+"""Runs every scenario through every SDK, and checks that it fails when its planted fault is in the SDK.
+
+tests/scripts/clients.sh starts the clusters.
+"""
 
 import importlib
 import pkgutil
@@ -24,7 +27,7 @@ RUNS = {
     for variant in [*(["together"] if scenario.together else scenario.flavours), "planted"]
 }
 PLANTED_RUNS_MAX = 3
-"""How often a scenario may run with its planted fault, because a busy machine can hide a timing-dependent one."""
+"""The maximum number of runs with a planted fault. A busy machine can hide a fault that depends on timing."""
 
 
 def run(scenario: Scenario, drivers: list[Driver], rival: Driver) -> None:
@@ -39,7 +42,7 @@ def run(scenario: Scenario, drivers: list[Driver], rival: Driver) -> None:
 
 
 def run_planted(scenario: Scenario, rival: Driver) -> str:
-    """Returns the failure that the fault causes. A hang or a crash of the driver does not count as one."""
+    """Runs the scenario with its planted fault and returns the failure. A driver hang or crash does not count."""
     flavour = FAULTS[scenario.name].get("flavour", "blocking")
     with tempfile.TemporaryDirectory() as directory:
         plant(scenario.name, Path(directory))
@@ -66,7 +69,7 @@ def run_variant(scenario: Scenario, variant: str, drivers: dict[str, Driver]) ->
 
 @pytest.fixture(scope="session")
 def results(request: pytest.FixtureRequest) -> Iterator[dict[str, Future[str | None]]]:
-    """Starts all selected runs, so that they overlap although pytest reports one after another."""
+    """Starts all selected tests in thread pools, so that they overlap although pytest reports them sequentially."""
     selected = [item.callspec.id for item in request.session.items if hasattr(item, "callspec")]
     lanes = {lane: ThreadPoolExecutor(lane.value) for lane in Lane}
     with ExitStack() as cleanup:

@@ -47,7 +47,7 @@ export class Cluster {
   /** @param {string[]} words @param {string} input @param {string} timeout */
   async run(words, input, timeout = "60s") {
     const running = promisify(execFile)(program, ["--timeout", timeout, ...words], this.options);
-    // Even an empty write fails if the command has already exited.
+    // Close stdin without writing, because even an empty write fails if the command has already exited.
     if (input === "") running.child.stdin?.destroy();
     else running.child.stdin?.end(input);
     return (await running).stdout;

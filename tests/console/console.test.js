@@ -333,7 +333,7 @@ describe("a cluster without users", () => {
       assert.deepEqual(outcomes, ["rejected", "rejected"]);
       await assert.rejects(cluster.kvctl("get", "forged"), { code: 3 });
 
-      // A plain-text form can send valid JSON to the etcd gateway, and the browser does not ask the node first.
+      // A text/plain form can send valid JSON to the etcd gateway, and the browser sends no CORS preflight for a form.
       const gateway = "http://127.0.0.1:7101/v3/kv/put";
       const start = `{"key":"${btoa("forged")}","value":"${btoa("1")}","padding":"`;
       await page.setContent(`<form action="${gateway}" method="post" enctype="text/plain">

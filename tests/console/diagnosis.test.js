@@ -48,7 +48,11 @@ test("kvctl top, kvctl slow and the console name a hot key, a slow disk and a he
   }
 });
 
-/** A transaction locks its groups in the order of their ids. @param {Cluster} cluster */
+/**
+ * Returns two ranges that different nodes lead. A transaction locks its groups in the order of their ids, so it locks
+ * the range "quick" before the range "slow".
+ * @param {Cluster} cluster
+ */
 async function rangesOnTwoNodes(cluster) {
   /** @type {{ keyspace: string, start: string, group: number, leader: number }[]} */
   const map = await cluster.json("cluster", "map");
@@ -59,7 +63,8 @@ async function rangesOnTwoNodes(cluster) {
 }
 
 /**
- * Each get times out, or is answered when the transaction restarts. Either way, it has waited for the lock.
+ * Reads the locked key repeatedly until the tracer is killed. Each get waits for the lock, and then either times out
+ * or is answered when the transaction restarts.
  * @param {Cluster} cluster @param {string} key @param {import("node:child_process").ChildProcess} tracer
  */
 async function readWhileRunning(cluster, key, tracer) {
@@ -71,7 +76,7 @@ const rowOf = (page, title, text) => page.locator(".card", { has: page.getByRole
   .locator("tbody tr", { hasText: text }).first();
 
 /**
- * Runs a command until its output matches. The limit only ends a test that hangs.
+ * Repeats a kvctl command until its output matches. The time limit only prevents a hang.
  * @param {Cluster} cluster @param {string[]} words @param {RegExp} expected
  */
 async function until(cluster, words, expected) {

@@ -1,4 +1,4 @@
-// Takes screenshots of every page in both themes, of a healthy and of a degraded cluster under load.
+// Takes screenshots of every page in both themes. The cluster is under load, and is first healthy and then degraded.
 // usage: screenshots.js DIRECTORY WARM_UP_SECONDS
 import { setTimeout } from "node:timers/promises";
 import { Cluster, signIn } from "./cluster.js";

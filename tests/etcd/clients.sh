@@ -20,7 +20,7 @@ $python -c 'import etcd3, etcd3gw' 2>/dev/null || missing "python3-etcd3 or pyth
 start_cluster
 IFS=, read -ra addresses <<<"${endpoints//http:\/\//}"
 
-# try NAME COMMAND...: runs a client, which prints what it has checked.
+# try NAME COMMAND...: runs a client's test program and reports its last output line, which lists the checks.
 try() {
   timeout 120 "${@:2}" >client.out 2>client.err || { cat client.out client.err; fail "$1 failed"; }
   echo "= $1: $(tail -n 1 client.out)"
@@ -30,7 +30,7 @@ try etcdctl "$clients/etcdctl.sh" "$endpoints"
 try python3-etcd3 $python "$clients/python_etcd3.py" "${addresses[0]}"
 try python3-etcd3gw $python "$clients/python_etcd3gw.py" "${addresses[1]}"
 try "etcd3 for Node.js" node "$clients/node-etcd3.js" "${addresses[@]}"
-# The program is built outside the repository, whose build settings do not apply to it.
+# Build the program outside the repository, so that the repository's build settings do not apply.
 cp "$clients/DotnetEtcd.cs" .
 dotnet build DotnetEtcd.cs --artifacts-path dotnet -o dotnet/out -v q -p:NuGetAudit=false \
   >build.out 2>&1 || { cat build.out; fail "the program for dotnet-etcd did not build"; }

@@ -5,9 +5,9 @@ set -euo pipefail
 need_kubernetes
 start_cluster
 
-# A write that is in flight on a killed node has an unknown outcome with any store, and the checks cannot repeat their
-# writes. A kill therefore waits for kubectl's current write. It does not wait for the control plane's own requests,
-# and kubectl's next write runs into the election.
+# In any store, a write that is in flight on a killed node has an unknown outcome, and the Kubernetes checks cannot
+# retry their writes. Each kill therefore takes this file lock, which kubectl holds while it writes. The control plane's
+# own requests can still be interrupted, and kubectl's next write arrives during the leader election.
 export KUBE_WRITE_LOCK=$directory/writes.lock
 kill_nodes() {
   local node=1

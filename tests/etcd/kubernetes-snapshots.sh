@@ -14,7 +14,8 @@ objects() { k get namespaces,configmaps,secrets,events,clusterroles -A -o json; 
 # write_and_stop NAME: creates objects and an event, saves all objects to objects.json, and kills the API server.
 write_and_stop() { create "$1"; create_event "$1"; objects >objects.json; kill_api_server; }
 
-# resume NAME OLD NEW SECRET EVENTS: compares the stores, starts the API server on the new one, and deletes a secret.
+# resume NAME OLD NEW SECRET EVENTS: checks that the stores at the endpoints OLD and NEW are equal, and starts the API
+# server on NEW. It then deletes SECRET, and waits until a watch from the revision $version has delivered EVENTS.
 resume() {
   expect_same "after the restore into $1" "$2" "$3" $(seq 1 50 "$(revision_of "$2")")
   start_api_server "$3"

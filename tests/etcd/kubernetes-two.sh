@@ -5,7 +5,7 @@ set -euo pipefail
 need_kubernetes
 build_product
 
-# Each node also serves the keyspace blue, three ports above its client port.
+# The wrapper makes each node also serve the keyspace "blue", on its client port plus 3.
 wrapper=$(mktemp)
 cat >"$wrapper" <<END
 #!/bin/sh
@@ -16,8 +16,8 @@ chmod +x "$wrapper"
 KVSTORE_SERVER=$wrapper start_cluster --secure
 rm "$wrapper"
 
-# The user blue may access every keyspace, so the port that it connects to selects its keyspace. The user green may
-# access only one keyspace, so its permission selects that one.
+# The two users select their keyspaces in different ways. The user "blue" may access every keyspace, so the port that it
+# connects to decides. The user "green" may access only the keyspace "green", so its permission decides.
 certs=$PWD/.kvstore/certs
 {
   for name in blue green; do "$kvctl" keyspace create $name --etcd; done

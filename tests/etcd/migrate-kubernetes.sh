@@ -18,7 +18,7 @@ migrate() { "$kvctl" etcd migrate --from $source "$@"; }
 start_etcd source $source_port
 forward_to $source_port
 
-# As in a cluster that has run for a while, some objects are older than etcd's history.
+# Create objects and then compact etcd, so that some objects are older than its history, as in a long-running cluster.
 start_api_server http://127.0.0.1:$forwarded_port
 create old
 create_event leased

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A two-node Patroni cluster keeps its leader while any one of our nodes is dead, and fails over when the leader dies.
+# A two-node Patroni cluster keeps its leader while any one KvStore node is down, and fails over when its leader dies.
 # quick: kills only the node that leads the keyspace
 set -euo pipefail
 . "$(dirname "$0")/support/lib.sh"
@@ -12,6 +12,6 @@ fi
 compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing PostgreSQL
 
 start_cluster
-# A background job receives the signal with which the exit trap stops it.
+# Run the test as a background job, because the exit trap stops only background jobs.
 /usr/bin/python3 "$root/tests/etcd/patroni/failover.py" "$endpoints" $((base_port + 3)) "$kvctl" $mode &
 wait $!

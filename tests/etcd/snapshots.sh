@@ -22,7 +22,8 @@ write() {
   ctl "$1" user grant-role "$2" "$2"
 } >/dev/null
 
-# check WHEN ENDPOINTS ENDPOINTS USER...: compares every revision, and signs in to the second store as each user.
+# check WHEN ENDPOINTS ENDPOINTS USER...: compares the two stores at every revision, and checks that each user can read
+# but not write in the second store. WHEN describes the step in error messages.
 check() {
   local user
   expect_same "$1" "$2" "$3" $(seq "$(revision_of "$2")")

@@ -31,7 +31,7 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
         Assert.Equal("2", await browser.ReadAsync(second, "/visits"));
         Assert.Equal("3", await browser.ReadAsync(first, "/visits"));
 
-        // GetOrCreateAsync would write to the second level in the background.
+        // Use SetAsync, because GetOrCreateAsync would write to the distributed cache only in the background.
         await first.Services.GetRequiredService<HybridCache>().SetAsync("price", "set by first");
         Assert.Equal("set by first", await browser.ReadAsync(second, "/cached/price"));
         Assert.Equal("computed by second", await browser.ReadAsync(second, "/cached/other"));
@@ -118,8 +118,8 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
     {
         await Cache.SetAsync("raced", [1], new() { SlidingExpiration = Hour });
         await node.Client.SetTimeToLiveAsync("cache/raced", 30 * Minute);
-        // The cache reads the clock between reading the entry and extending its TTL, so the clock injects a write
-        // there.
+        // The cache reads the clock after it reads the entry and before it extends the TTL. This fake clock overwrites
+        // the entry at that point.
         var clock = new ClockWithAction(() => Cache.Set("raced", [2], Forever));
         var racing = new KvDistributedCache(node.Client, null, clock);
         Assert.Equal([1], await racing.GetAsync("raced"));

@@ -194,7 +194,10 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
         }
     }
 
-    /// <summary>A clock that advances by a whole timeout on each reading while <see cref="IsRacing"/> is set.</summary>
+    /// <summary>
+    /// A clock that makes calls time out at once. While <see cref="IsRacing"/> is set, each reading advances it by the
+    /// client's whole timeout.
+    /// </summary>
     private sealed class RacingClock : TimeProvider
     {
         private long _ahead;

@@ -3,12 +3,15 @@ using System.Text.RegularExpressions;
 namespace KvStore.Integrations.Tests;
 
 /// <summary>
-/// Compares each page under docs/integrations with its class of snippets, with which the tests configure their
-/// applications.
+/// Checks that the C# blocks of each page under docs/integrations match the page's class in the Snippets folder. The
+/// other tests configure their applications with those classes, so they run the code that the manual shows.
 /// </summary>
 public sealed partial class ManualTests
 {
-    /// <summary>The namespaces that the web and Aspire project templates import, and that of our fakes.</summary>
+    /// <summary>
+    /// The using directives that a page need not show: the implicit imports of the web and Aspire project templates,
+    /// and the namespace of the test fakes.
+    /// </summary>
     private static readonly string[] ImplicitDirectives =
     [
         "using Aspire.Hosting;", "using KvStore.Integrations.Tests.Support;", "using Microsoft.AspNetCore.Builder;",

@@ -43,7 +43,8 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         Assert.Equal(orleans.Silos.Select(silo => silo.SiloAddress).Order(),
             (await ActiveSilosAsync(orleans.Silos[0])).Order());
 
-        // No call reaches the grains before this, so only their reminders can have activated the lost ones again.
+        // The test has not called the grains since the silo was killed, so only their reminders can reactivate the
+        // grains that ran on that silo.
         await Task.WhenAll(names.Select(Ticks.NextAsync));
         var grains = ServicesOf(orleans.Silos[0]).GetRequiredService<IGrainFactory>();
         foreach (var name in names) Assert.Equal(2, await grains.GetGrain<ICounterGrain>(name).IncrementAsync());

@@ -193,7 +193,9 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
         return builder;
     }
 
-    /// <summary>Stretches the default timeout of 5 s, which the snippets keep, to two minutes.</summary>
+    /// <summary>
+    /// A clock that runs 24 times slower, so that the default timeout of 5 s in the snippets lasts two minutes.
+    /// </summary>
     private sealed class SlowClock : TimeProvider
     {
         public override long GetTimestamp() => base.GetTimestamp() / 24;

@@ -34,8 +34,8 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
                 .GetRequiredFeature<IServerAddressesFeature>().Addresses.Single()));
         Assert.Equal("first", await http.GetStringAsync("/"));
 
-        // A separate host registers the second instance, so that instance keeps answering after the host has stopped
-        // and deregistered it.
+        // A separate host, the registrar, registers the second instance. Stopping the registrar then deregisters the
+        // instance while the instance still answers requests.
         await using var second = await StartInstanceAsync("second", _ => { });
         builder = node.CreateBuilder();
         builder.Services.AddKvStoreClient(node.Cluster.ConnectionString);

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Backs up three nodes under full write load while one of them is killed, and restores the backup into a new single-node
-# cluster. The writer sets all 4096 keys to 1, then to 2, and so on. A consistent range therefore holds at most two
-# consecutive numbers, and none is older than the last round before the backup.
+# cluster. The writer works in rounds: it sets all 4096 keys to 1, then to 2, and so on. In a consistent backup, each
+# range therefore holds at most two consecutive numbers, and neither is below the last round that completed before the
+# backup began.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 command -v zstdcat >/dev/null || { echo "skipped backup: zstdcat is not installed"; exit 0; }
@@ -11,11 +12,12 @@ cd "$directory"
 trap '"$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
 fail() { echo "$1"; cat "$directory/err"; exit 1; }
 
-# numbers FILE: prints the first and last number of each range in a backup. A key's first letter identifies its range.
+# numbers FILE: prints the distinct round numbers of each range in a backup. A key's first letter identifies its range.
 numbers() { sed -E 's/.*"key":"(.)[^"]*","value":"([0-9]+) .*/\1 \2/' "$1" | sort -u -k1,1 -k2,2n; }
 
 "$kvctl" local up --base-port "$base_port" >up
-# An import writes batches of up to 4096 keys and 4 MiB one after another, each in any order. Each round must be one batch.
+# An import writes one batch of up to 4096 keys and 4 MiB at a time, but the keys within a batch in any order. Each
+# round must therefore be exactly one batch, so that the rounds do not overlap.
 awk 'BEGIN {
   pad = sprintf("%1000s", "")
   for (n = 1; ; n++) for (k = 0; k < 4096; k++) printf "{\"key\":\"%s%d\",\"value\":\"%d %s\"}\n", substr("ahou", k % 4 + 1, 1), k, n, pad

@@ -72,13 +72,14 @@ mkdir -p "$image/opt/kvstore/bin" "$image/opt/dotnet"
 cp -rf "$(dirname "$server")"/. "$(dirname "$kvctl")"/. "$image/opt/kvstore/bin"
 mount --bind "$DOTNET_ROOT" "$image/opt/dotnet"
 
-# `kubectl exec TARGET -- COMMAND` needs a kubelet's streaming server, so it enters the container directly.
+# This kubectl wrapper runs `kubectl exec TARGET -- COMMAND` directly in the container, because the real command needs a
+# kubelet's streaming server.
 cat >"$home/bin/kubectl" <<END
 #!/bin/bash
 [ "\$1" != exec ] || exec sh "$home/exec/\${2##*/}" "\${@:4}"
 exec "$kubernetes_home/bin/kubectl" "\$@"
 END
-# The kubelet runs only the images that were built and pushed.
+# This fake docker records which images were built and pushed. The fake kubelet runs only those images.
 cat >"$home/bin/docker" <<END
 #!/bin/bash
 case \$1 in
@@ -93,8 +94,8 @@ export HELM_CACHE_HOME=$home/helm HELM_CONFIG_HOME=$home/helm HELM_DATA_HOME=$ho
 openssl rand -hex 16 >"$home/token"
 echo "$(cat "$home/token"),admin,admin,system:masters" >"$home/tokens.csv"
 openssl genrsa -out "$home/accounts.key" 2048 2>/dev/null
-# The pods' ca.crt has only the intermediate CA, as in a cluster below the root CA of a company.
-# certify NAME OPTION...
+# certify NAME OPTION...: creates a key and a certificate. The pods' ca.crt contains only the intermediate CA, as in a
+# cluster whose CA was issued by a company's root CA.
 certify() {
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" \
     -keyout "$home/certs/$1.key" -out "$home/certs/$1.crt" "${@:2}" 2>/dev/null

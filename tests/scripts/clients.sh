@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Lints the SDKs in clients/, installs their packages outside the checkout, and runs these against real nodes: the examples of
-# their READMEs, their own tests, a client that is generated from the OpenAPI document, and the suite in tests/clients.
+# Lints the SDKs in clients/, installs their packages outside the checkout, and tests them against real nodes. It runs
+# the README examples, each SDK's own tests, a client generated from the OpenAPI document, and the suite in
+# tests/clients.
 # With --release, it runs only that suite, with the three SDKs of an earlier release.
 # usage: tests/scripts/clients.sh [--release VERSION] [OPTION OF pytest...]
 set -euo pipefail
@@ -36,8 +37,8 @@ stop_clusters() { for cluster in app plain; do env -C "$directory/$cluster" "$kv
 trap 'stop_clusters; rm -rf "$directory"' EXIT
 node_tools=$sdks/clients/typescript/node_modules
 
-# The packages are installed by file names that contain the version, which checks that both have the version of the
-# release.
+# The file names of the npm and Python packages contain this version, so installing them by name checks that both have
+# the release's version.
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' "$sdks/Directory.Build.props")
 if [ "$sdks" = "$root" ] && is_test_run; then
   pack_once "$directory"
@@ -52,7 +53,8 @@ pip=(python3 -m pip install --quiet --root-user-action ignore --no-index --no-de
 ln -s "$node_tools" "$directory/node_modules"
 export PYTHONPATH=$PWD/site
 
-# The secure cluster has a user with a certificate and one with a password. Most examples and scenarios use the plain one.
+# Start a secure cluster and a plain-text cluster. The secure cluster has one user with a certificate and one with a
+# password. Most examples and scenarios use the plain-text cluster.
 run_kvctl() { "$kvctl" --timeout 120s "$@" >>kvctl.log 2>&1 || { cat kvctl.log; exit 1; }; }
 # On a busy machine, the nodes can need longer than `local up` waits. Repeating the command continues the wait.
 start_cluster() { "$kvctl" local up "$@" >>kvctl.log 2>&1 || run_kvctl local up "$@"; }
@@ -99,7 +101,8 @@ run_examples readme.ts node readme.js
 run_examples readme.py python3 readme.py
 node generated.js "https://127.0.0.1:$base_port"
 
-# These checks use neither cluster, so they run while the suite waits for TTLs and timeouts.
+# These checks do not use the two clusters started above, so they can run while the conformance suite waits for TTLs and
+# timeouts.
 check_each_sdk() {
   local project=$root/clients/python/pyproject.toml
   (cd "$root/clients/typescript" && node_modules/.bin/eslint --max-warnings 0)

@@ -93,7 +93,7 @@ at() { local endpoint=$1; shift; KVCTL_ENDPOINTS=http://$endpoint "$kvctl" "$@";
 # inside COMMAND...: runs the command in the container, like `docker exec`.
 inside() { ip netns exec node env -i HOME=/tmp "${environment[@]}" chroot --userspec="$user:$user" "$image" "$@"; }
 
-# The volume is the root of an ext4 file system.
+# Create lost+found, to simulate a volume that is the root of an ext4 file system.
 mkdir -m 700 "$image/data/lost+found"
 run
 ready

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
-# Programs that were written for etcd work unmodified: the quick part of the proofs in tests/etcd.
+# Runs the quick part of the compatibility tests in tests/etcd, which check that programs for etcd work unmodified.
 set -euo pipefail
 "$(dirname "$0")/../../tools/dev/etcd-compatibility" --quick --no-install | sed -E 's/^[a-z-]+ +passed /= &/'

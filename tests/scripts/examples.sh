@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Runs every example in kvctl's help, unchanged, against a three-node cluster. Each must exit with 0. HelpTests checks
-# that the reviewed help text matches the real one.
+# Runs every example in kvctl's help, unchanged, against a three-node cluster. Each must exit with 0. The examples are
+# read from the golden file Help.txt, which HelpTests compares with the real help.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
 claim_cluster
-# The examples call `kvctl` by name, also from subshells, and start clusters on the default ports in the working
-# directory.
+# Put a kvctl wrapper on the PATH, because the examples call `kvctl` by name, also from subshells. The wrapper adds
+# --base-port to `kvctl local up`, which would otherwise use the default ports.
 mkdir "$directory/bin"
 cat >"$directory/bin/kvctl" <<END
 #!/bin/sh
@@ -51,13 +51,14 @@ written() {
   wait $pid || fail "exit code $?: $example"
 }
 
-# Users require TLS, so their examples run on a separate cluster, which its profile selects.
+# secured EXAMPLE: runs the example on a cluster with TLS, which users require. kvctl finds that cluster through
+# .kvstore/profile.json.
 secured() {
   [ -f .kvstore/profile.json ] || run "kvctl local down --wipe && kvctl local up --secure --nodes 1"
   run "unset KVCTL_ENDPOINTS; $1"
 }
 
-# With a file of keys, the nodes never contact the issuer that an example names.
+# Create a JSON Web Key Set file, so that the nodes never contact the token issuer that an example names.
 modulus=$(openssl genrsa 2048 | openssl rsa -noout -modulus | cut -d= -f2 | basenc -d --base16 | basenc --base64url -w 0)
 echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"${modulus//=/}\"}]}" >keys.json
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs commands under a lock in real shells. No process that a command started may outlive the lock, however the lock is
 # released or lost, and the terminal must stay usable. Job control gives each job its own process group, as in an
-# interactive shell. The caller may ignore signals (nohup), and a shell cannot restore signals that were ignored when it
-# started.
+# interactive shell.
+# The script first re-executes itself with default signal handling, because the caller may ignore signals (nohup) and a
+# shell cannot restore signals that were ignored when it started.
 [ -n "${KVSTORE_SIGNALS:-}" ] || KVSTORE_SIGNALS=default exec env --default-signal=HUP,INT,QUIT,TERM,USR1,ABRT bash "$0"
 unset KVSTORE_SIGNALS
 set -euo pipefail -m
@@ -65,7 +66,7 @@ for kind in lock elect; do
   done
 done
 
-# kvctl dies without stopping its command: the watchdog does that, and the lock stays until its lease expires.
+# If kvctl crashes, its watchdog process must stop the command. The lock stays held until its lease expires.
 for signal in KILL SEGV; do
   (
     ulimit -c 0
@@ -101,8 +102,8 @@ same $code 5 "lock without a command, lost"
 
 # In a terminal: Ctrl-C reaches the command and not kvctl, and the command can read.
 if command -v script >/dev/null; then
-  # The command must own the terminal from its start. On a single CPU without wake-up preemption, it runs before kvctl
-  # continues, which exposes a late handover.
+  # The command must be in the terminal's foreground process group from its start. On a single CPU without wake-up
+  # preemption, the command runs before kvctl continues, so the check fails if kvctl hands over the terminal late.
   if printf '%s\n' "glibc 2.35" "$(getconf GNU_LIBC_VERSION)" | sort -CV; then
     processor=$(grep -oP '^Cpus_allowed_list:\s*\K\d+' /proc/self/status)
     script -qec "exec taskset -c $processor chrt --batch 0 '$kvctl' lock job -- cat /proc/self/stat >'$directory/out'" /dev/null </dev/null >"$directory/err"

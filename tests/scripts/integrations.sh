@@ -11,7 +11,7 @@ trap 'rm -rf "$directory"' EXIT
 # quietly COMMAND...: prints the command's output only if it fails.
 quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
 
-# offline COMMAND...: runs the command in a network namespace that has only a loopback interface, where that is possible.
+# offline COMMAND...: runs the command in a network namespace with only a loopback interface, if one can be created.
 offline() {
   local PATH=$PATH:/usr/sbin:/sbin
   if command -v ip >/dev/null && "${unshare[@]}" --net true 2>/dev/null; then

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Tests config/kubernetes without Kubernetes. Three processes run with the pods' variables and the certificates from
-# kustomization.yaml, each at its service's address. rollout.sh restarts them, starting while one node is down. chart.sh
-# applies the files to an API server, and restarts nodes under load.
+# Tests config/kubernetes without Kubernetes. Three server processes simulate the pods. Each has its pod's environment
+# variables and service address, and the certificates from kustomization.yaml. rollout.sh then restarts them, beginning
+# while one node is down. A separate test, chart.sh, applies the files to a real API server and restarts nodes under
+# load.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -75,7 +76,7 @@ kubectl() {
     *) fail "unexpected: kubectl $*" ;;
   esac
 }
-# The controller replaces the evicted pods while the script waits.
+# Override sleep to simulate the StatefulSet controller: whenever rollout.sh sleeps, the evicted pods are restarted.
 sleep() {
   for node in "${stopped[@]}"; do start "$node"; probe startup "$node"; probe readiness "$node"; done
   stopped=()

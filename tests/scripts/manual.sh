@@ -41,8 +41,8 @@ export HOME=$home PATH=$home/bin:$PATH:$root/artifacts/monitoring/bin
 
 fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 
-# The examples use the SDK's default timeout. Like the nodes, they run in a session of their own, which the scheduler
-# gives its own share of CPU time, so that the tests beside them cannot starve them.
+# Run the snippets in their own session (setsid), like the nodes. The Linux scheduler gives each session its own share
+# of CPU time, so parallel tests cannot starve the snippets past the SDK's default timeout.
 run_snippets() { setsid --wait "$snippets" "$@"; }
 
 # elsewhere COMMAND: true if this script does not run the command. Each line names the reason or the test that runs it.
@@ -63,8 +63,8 @@ elsewhere() {
   esac
 }
 
-# options_exist COMMAND: checks the options of a long-running command without running it in full. A fault run gets a
-# server path that does not exist and must fail only for that reason. A simulation is cut to one second.
+# options_exist COMMAND: checks the options of a long-running command without running it in full. A fault-injection run
+# gets a server path that does not exist, and must fail only for that reason. A simulation is cut to one second.
 options_exist() {
   local words code=0
   read -ra words <<<"$1"
@@ -109,7 +109,7 @@ run_command() {
   case $command in tools/jepsen*|tools/soak*|tools/simulate*) options_exist "$command"; return ;; esac
   case $comment in *"until Ctrl-C"*) until_interrupted "$command"; return ;; esac
   [[ $comment =~ exit\ code\ ([0-9]+) ]] && expected=${BASH_REMATCH[1]}
-  # dotnet run would restore packages, which the network namespace prevents.
+  # Run the built program directly, because dotnet run cannot restore packages inside the network namespace.
   command=$(sed -E 's|dotnet run -c Release --project (tools/([a-z]+)) --|\1/bin/Release/net10.0/\2|' <<<"$command")
   { eval "$command"; } </dev/null >"$home/out" 2>"$home/err" || code=$?
   [ $code -eq "$expected" ] || fail "exit code $code: $command"
@@ -139,7 +139,8 @@ run_blocks() {
   [ -z "$command" ] || fail "no whole command: $command"
 }
 
-# run_first_program: the first snippet of the .NET client's page prints a key of the previous page, and keeps watching.
+# run_first_program: runs the first snippet of docs/start/client.md. It must print the key user/1, which the previous
+# page wrote, and then keep watching.
 run_first_program() {
   local pid
   : >"$home/out"
@@ -166,7 +167,7 @@ for page in $first_pages; do
   [ "$page" != docs/start/client.md ] || run_first_program
 done
 tools/down --wipe >"$home/out" 2>"$home/err"
-# The other pages start dozens of nodes, each of which fills two segments of its log with zeros.
+# Use small WAL segments, because the other pages start dozens of nodes and each node fills two segments with zeros.
 export KVSTORE_WalSegmentMebibytes=8
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   ! grep -qxF "$page" <<<"$first_pages" || continue

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Uses the packages as an application would, in new projects outside the checkout and with warnings as errors. The
-# programs are those of docs/start: a client, and a node embedded in a host. The cases are:
+# programs are the two examples in docs/start: a client, and a node embedded in a host. The cases are:
 #   - packages installed beside other gRPC packages
 #   - project references to a checkout inside another repository, with and without central package versions
 #   - a trimmed client, a client on .NET 8, the server package 0.5.0 with this client, and kvctl as a .NET tool
@@ -114,7 +114,8 @@ features=$root/tests/scripts/packages/Features.cs
 client_program | sed '/^await using var client/a await Features.CheckAsync(client); await CollectionFeatures.CheckAsync(client);' >small/Program.cs
 cp "$features" "$root/tests/scripts/packages/CollectionFeatures.cs" small/
 
-# The program carries the .NET 8 runtime, so it cannot roll forward. The framework also selects C# 12.
+# Build a self-contained .NET 8 program, so that it cannot roll forward to a newer runtime. Targeting net8.0 also
+# selects C# 12.
 project net8 "$(package KvStore.Client "$version")"
 sed -i 's|<TargetFramework>.*|<TargetFramework>net8.0</TargetFramework>\
     <SelfContained>true</SelfContained>\
@@ -128,7 +129,7 @@ await Features.CheckAsync(client);
 Console.WriteLine(Environment.Version.Major);
 END
 
-# The checkout is inside another repository, whose build settings must not apply to it.
+# Copy the checkout into another repository, to check that the outer repository's build settings do not apply to it.
 mkdir -p other/kvstore
 (cd "$root" && tar c --exclude=bin --exclude=obj .editorconfig BannedSymbols.txt Directory.* global.json docs/icon.png src) | tar x -C other/kvstore
 cat >other/Directory.Build.targets <<'END'

@@ -8,7 +8,8 @@ unset KVCTL_ENDPOINTS KVCTL_COMMAND
 trap '"$kvctl" local down --wipe --directory "$directory/c" >/dev/null 2>&1 || true; rm -rf "$directory"' EXIT
 for folder in "$root" "$directory"; do
   cd "$folder"
-  # PATH is reduced, because another installed kvctl would hide that this checkout's kvctl is not on it.
+  # Reduce PATH, because an installed kvctl would let the printed commands work even if they did not find this
+  # checkout's kvctl.
   env PATH=/usr/bin:/bin:"$(dirname "$(command -v dotnet)")" "$root/tools/up" --directory "$directory/c" --base-port "$base_port" >"$directory/out"
   sed -n '/^Try:/,$s/^  //p' "$directory/out" >"$directory/try"
   env PATH=/usr/bin:/bin:"$(dirname "$(command -v dotnet)")" bash -euo pipefail "$directory/try" >"$directory/said" || { cat "$directory/try"; exit 1; }

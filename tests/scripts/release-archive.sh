@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# The release archive, unpacked as docs/start/install.md describes: its checksum matches, and both programs run.
+# Unpacks the release archive as docs/start/install.md describes, and checks its checksum and that the server and kvctl
+# run.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/building.sh"
-# With KV_CPU set, building the archive's portable programs would replace the programs that other tests are running.
+# The archive is always built for the portable CPU baseline. If KV_CPU selects another CPU, that build would replace the
+# programs that other tests are running.
 [ -z "${KV_CPU:-}" ] || { echo "skipped release-archive: KV_CPU is set"; exit 0; }
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT

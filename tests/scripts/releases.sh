@@ -28,7 +28,7 @@ done
 (cd "$directory" && build_together '*/programs/compat.csproj' -p:KvRoot="$root" -p:KvServer=true >log 2>&1) ||
   { echo "The programs of an earlier release do not compile:"; cat "$directory/log"; exit 1; }
 
-# The stored data names its ports, so only one run can open it at a time.
+# The stored cluster data contains fixed port numbers, so this lock lets only one test run open it at a time.
 exec {data_claim}>"${TMPDIR:-/tmp}/kvstore-ports-18600"
 flock "$data_claim"
 
@@ -37,8 +37,9 @@ quietly() { "$@" >"$directory/log" 2>&1 {data_claim}>&- || { echo "$release: fai
 # run NAME COMMAND...: runs a check whose last line is "N passed, N failed".
 run() { quietly "${@:2}"; echo "= $release: $1: $(tail -n 1 "$directory/log")"; }
 
-# Runs the release's script "open", and prints all of kvctl's errors if it fails. That script prints only the last line
-# of its kvctl.log and then deletes its temporary directory, so the log is made a link to a file outside that directory.
+# Runs the script "open" of the release, and prints all of kvctl's errors if the script fails. The script prints only
+# the last line of its kvctl.log and then deletes its temporary directory. To keep the log, the mktemp override below
+# makes kvctl.log a link to a file outside that directory.
 open_data() {
   export KVCOMPAT_ERRORS=$work/kvctl.errors
   (
@@ -56,7 +57,8 @@ start_new_cluster() {
 same() { [ "$2" = "$3" ] || { echo "$release: $1: expected '$3', got '$2'"; tail -n 5 "$work"/*.log; exit 1; }; }
 code() { local code=0; "$@" >/dev/null 2>&1 || code=$?; echo $code; }
 
-# The first release has no script for its data. Its programs run on that data, so the nodes keep running.
+# Opens the data of the first release, which has no script "open". The nodes are left running, because that release's
+# test programs use the same data afterwards.
 open_first_release() {
   local n token
   export KVCTL_ENDPOINTS=http://127.0.0.1:18600,18601,18602

@@ -76,7 +76,7 @@ covered() { "$kvctl" put tick 1 >out && [[ $("$kvctl" backup show s3://backups/r
 until_so covered
 [ "$("$kvctl" restore s3://backups/running --at "$moment" --prefix late --as back 2>err)" = 1 ] || fail "$moment did not come back"
 
-# The standby has a CA of its own. It also trusts the primary's, so one client certificate is valid in both clusters.
+# The standby has its own CA. It also trusts the primary's CA, so one client certificate is valid in both clusters.
 standby=(--timeout 2m --endpoints 127.0.0.1:7111 --ca standby/certs/ca.crt)
 start_standby() { "$kvctl" local up --nodes 1 --secure --directory standby --base-port 7111 >up; }
 start_standby

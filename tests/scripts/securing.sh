@@ -18,7 +18,8 @@ await() {
   until "$@" >awaited.out 2>&1; do [ $SECONDS -lt $limit ] || fail "never: $*"; sleep 0.2; done
 }
 
-# Each load is identified by the length of its first key, which is bench/ padded with zeros.
+# key_of LENGTH: prints the first key that a kvctl bench load writes, which is "bench/" padded with zeros to LENGTH
+# bytes. Each load uses a different key length, which identifies it.
 key_of() { printf "%-$1s" bench/ | tr ' ' 0; }
 writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
 
@@ -30,7 +31,8 @@ begin_load() {
   writes "$1"
 }
 
-# end_load LENGTH NAME: kvctl bench prints its table only if no call has failed.
+# end_load LENGTH NAME: stops the load and checks that it printed its result table, which it does only if no call
+# failed.
 end_load() {
   writes "$1"
   kill "${loads[$1]}"

@@ -12,7 +12,8 @@ same() { [ "$1" = "$2" ] || { echo "$3: expected '$2', got '$1'"; exit 1; }; }
 gives() {
   local code=0 expected=$1 output=$2 printed; shift 2
   printed=$(kvctl "$@" 2>&1) || code=$?
-  # kvctl prints this notice after one second, which any call can take on a busy machine.
+  # Remove the progress notice that kvctl prints after one second, because any call can take that long on a busy
+  # machine.
   printed=${printed#kvctl: still working …$'\n'}
   same "$code" "$expected" "exit code of kvctl $*: $printed"
   case $printed in $output) ;; *) echo "kvctl $*: expected '$output', got '$printed'"; exit 1 ;; esac
@@ -75,8 +76,8 @@ xargs kill -9 <<<"$(kvctl local status --directory "$directory/c" -o json | grep
 kvctl local up --nodes 3 --directory "$directory/c" --base-port "$base_port" 2>"$directory/err" >/dev/null || { cat "$directory/err"; exit 1; }
 same "$(kvctl get closed)" 4 "a value after a crash of all nodes"
 
-# --wait also applies without a quorum: the command gives up after 2 s, although a call's timeout is 10 s. After 6 s,
-# the exit code would be 124.
+# --wait also applies without a quorum: the command must give up after 2 s, although a call's timeout is 10 s. If it
+# does not, `timeout` stops it after 6 s with exit code 124.
 for node in 2 3; do kvctl local kill $node --directory "$directory/c"; done
 for words in "lock habits" "elect habits me"; do
   code=0; timeout 6 "$kvctl" $words --wait 2s -- true 2>"$directory/err" || code=$?

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the simulator with every workload under faults, and fails if it has covered less than the numbers below.
+# Runs the simulator with every workload under faults, and fails if a coverage count is below its minimum (see
+# `require`).
 # usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with 24 times the seeds
 cd "$(dirname "$0")/../.." || exit 1
 log=$(mktemp)
@@ -55,7 +56,8 @@ simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
 simulate 1 --seconds 15 --workload indexes
 simulate 1 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
 printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
-# Only the long form runs the plain metamorphic test, because KvStore.Simulation.Tests covers its first seeds.
+# Only the long form runs the metamorphic test without --updates, because KvStore.Simulation.Tests covers its first
+# seeds.
 [ "${1:-}" != long ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
 tools/simulate metamorphic --updates --runs $((factor == 1 ? 1 : 8 * factor)) >>"$log" 2>&1 || failed=1
 cat "$log"

@@ -20,7 +20,7 @@ printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 export HOME=$home PATH=$home/bin:$PATH
 cd "$home"
-# A node must raise this soft limit to the hard one.
+# Lower the soft limit on open files. Each node must raise it to the hard limit.
 ulimit -Sn 512
 # shellcheck disable=SC1091
 . ./pasted >log 2>&1

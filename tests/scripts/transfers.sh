@@ -30,7 +30,8 @@ await_transfer() {
 }
 
 "$kvctl" local up --base-port "$base_port" >up 2>>err || fail "the cluster did not start"
-# The bank runs until its standard input is closed. Its low priority leaves CPU time for nodes that restart.
+# The transfer program ("the bank") runs until its standard input is closed. Its low priority leaves CPU time for nodes
+# that restart.
 mkfifo stop
 nice -n "${KV_LOAD_NICENESS:-10}" dotnet "$transfers" "$KVCTL_ENDPOINTS" <stop >bank 2>&1 & bank=$!
 exec {stop}>stop

@@ -24,9 +24,11 @@ await() {
 }
 
 export KVSTORE_WalTargetMebibytes=64 KVSTORE_WalSegmentMebibytes=4 KVSTORE_DiskReserveMebibytes=32 KVSTORE_RecordMemoryMebibytes=32
-# The scrubber would repair the truncated stores below before a read finds them.
+# Disable the background scrubber, which would repair the stores that are truncated below before a read finds the
+# corruption.
 export KVSTORE_ScrubIntervalSeconds=0
-# The limit on log lines below assumes five groups, and balancing could add one when the fourth node joins.
+# Disable balancing, which could add a group when the fourth node joins. The check of the number of log lines below
+# assumes five groups.
 export KVSTORE_BalanceNewCluster=false
 run local up
 run put a 1

@@ -25,7 +25,7 @@ internal sealed class PeerStore(DirectoryInfo location) : SimpleStateMachine(loc
 
     protected override ValueTask<bool> ApplyAsync(LogEntry entry, CancellationToken token)
     {
-        // The library's own entries are empty.
+        // Skip the entries that DotNext itself appends, which have no payload.
         if (entry.TryGetPayload(out var payload) && payload.Length > sizeof(int))
         {
             var bytes = payload.ToArray();

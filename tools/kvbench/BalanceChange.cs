@@ -1,4 +1,7 @@
 namespace KvStore.Bench;
 
-/// <summary>A write to one account, on condition that it holds <paramref name="Before"/> unless that is null.</summary>
+/// <summary>
+/// Sets an account's balance to <paramref name="After"/>. If <paramref name="Before"/> is not null, the current balance
+/// must equal it.
+/// </summary>
 internal readonly record struct BalanceChange(ReadOnlyMemory<byte> Account, string? Before, string After);

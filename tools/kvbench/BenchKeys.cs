@@ -10,7 +10,10 @@ namespace KvStore.Bench;
 /// </summary>
 internal sealed class BenchKeys
 {
-    /// <summary>Enough random bytes that values seldom repeat within a compressed frame of the log.</summary>
+    /// <summary>
+    /// The size of the pool of random bytes from which values are taken. It is large enough that values seldom repeat
+    /// within one compressed frame of the server's log.
+    /// </summary>
     private const int ValuePoolBytes = 256 << 10;
 
     private readonly byte[] _bytes, _values;

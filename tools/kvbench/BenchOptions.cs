@@ -64,7 +64,7 @@ internal sealed record BenchOptions
 
     public int Keys { get; init; }
 
-    /// <summary>The number of ranges in which the two hot keys lie.</summary>
+    /// <summary>The number of ranges (1 or 2) that hold the two keys for which the hot-key loads contend.</summary>
     public int HotRanges { get; init; }
 
     public bool UsesHotKeys => Load is LoadKind.HotPair or LoadKind.HotAdd;

@@ -4,8 +4,9 @@ using System.Text.Json;
 namespace KvStore.Bench;
 
 /// <summary>
-/// Combines the reports of many runs into one table. It shows medians over the rounds, and per-round ratios either to
-/// etcd and any measured peer, or of a secured cluster to a plain one.
+/// Combines the reports of many runs into one table of medians over the rounds. The table compares KvStore with etcd,
+/// and with DotNext if that was measured. If some runs used a secured cluster, it compares that cluster with a
+/// plain-text cluster instead. Each ratio is computed per round before the median is taken.
 /// </summary>
 internal sealed class BenchTable
 {
@@ -46,17 +47,20 @@ internal sealed class BenchTable
             run.TryGetProperty(BenchReport.ServerCpuField, out var cpu) ? cpu.GetDouble() : null));
     }
 
-    /// <summary>The median ratio to etcd's unary calls, or null if either side was not measured.</summary>
+    /// <summary>
+    /// The median ratio of the target's throughput to etcd's throughput with unary calls, or null if either was not
+    /// measured.
+    /// </summary>
     public double? ThroughputRatio(string target, string op, int callers) =>
         MedianRatio(Of(target, op, callers, ""), EtcdUnary(op, callers), r => r.OpsPerSecond);
 
-    /// <summary>The median ratio to etcd's p50, or null if either side was not measured.</summary>
+    /// <summary>The median ratio of the target's p50 latency to etcd's, or null if either was not measured.</summary>
     public double? LatencyRatio(string target, string op, int callers) =>
         MedianRatio(Of(target, op, callers, ""), EtcdUnary(op, callers), r => r.P50);
 
     /// <summary>
-    /// The median ratio of put throughput to that of etcd's 64-put transactions with equally many puts in flight, or
-    /// null if either side was not measured.
+    /// The median ratio of the target's put throughput to etcd's throughput with transactions of 64 puts, or null if
+    /// either was not measured. Both have the same number of puts in flight.
     /// </summary>
     public double? Txn64Ratio(string target, int callers) =>
         MedianRatio(Of(target, "put", callers, ""), EtcdTxn64(callers), r => r.OpsPerSecond);

@@ -8,7 +8,10 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Bench;
 
-/// <summary>Measures unrelated puts before and while many leases, each with one key, expire together.</summary>
+/// <summary>
+/// Measures how the simultaneous expiry of many leases, each with one key, affects puts to other keys. The puts are
+/// measured before and during the expiry.
+/// </summary>
 internal sealed class LeaseBench(LeaseBenchOptions options)
 {
     private const int GrantsAtOnce = 256;

@@ -5,8 +5,8 @@ using KvStore.Bench.Suite;
 namespace KvStore.Bench;
 
 /// <summary>Runs a load from concurrent callers, and counts the operations that complete after the warm-up.</summary>
-/// <param name="write">One call of a load that writes, given the numbers of the caller and of a key. For a load of
-/// gets, it writes the key before the measurement.</param>
+/// <param name="write">Performs one write operation, given the caller's number and a key's index. A load of gets uses
+/// it only to write the keys before the measurement.</param>
 internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys, Func<int, int, ValueTask> write)
 {
     private const int FillersMax = 256;

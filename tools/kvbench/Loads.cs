@@ -25,7 +25,8 @@ internal static class Loads
         return await MeasureAsync(new SdkStore(client), transactions.CommitAsync, (_, _) => new ValueTask(
             options.Load == LoadKind.HotPair ? transactions.TransferHotPairAsync() : transactions.AddToHotPairAsync()));
 
-        // The parameter "specific" performs one operation of any load other than gets, puts and transfers.
+        // The parameter "specific" performs one operation of a load that only this target supports: a transaction of 64
+        // puts for etcd, or a hot-key transaction for KvStore.
         Task<BenchReport> MeasureAsync(IStore store, Func<BalanceChange[], ValueTask<bool>> commit,
             Func<int, int, ValueTask> specific)
         {

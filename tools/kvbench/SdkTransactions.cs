@@ -4,7 +4,7 @@ using KvStore.Client.Transactions;
 namespace KvStore.Bench;
 
 /// <summary>Transactions across ranges through this repository's SDK.</summary>
-/// <param name="hotRanges">The number of ranges in which the two hot keys lie.</param>
+/// <param name="hotRanges">The number of ranges (1 or 2) that hold the two keys for which all callers contend.</param>
 internal sealed class SdkTransactions(KvClient client, int hotRanges)
 {
     private static readonly KvRunOptions Shared = new() { ShareCommit = true };

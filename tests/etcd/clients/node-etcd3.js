@@ -64,5 +64,5 @@ async function elections() {
 const checks = [keys, transactions, watches, leases, locks, elections];
 for (const check of checks) await check();
 client.close();
-// The client leaves handles open that would keep the process alive.
+// Exit explicitly, because the client leaves handles open that would keep the process alive.
 process.stdout.write(`${checks.map(check => check.name).join(', ')}\n`, () => process.exit(0));

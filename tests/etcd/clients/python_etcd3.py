@@ -65,5 +65,6 @@ checks = [keys, transactions, watches, leases, locks, cluster]
 for check in checks:
     check()
 print(', '.join(check.__name__ for check in checks), flush=True)
-# The client's watch thread raises an exception when its channel is closed, which can abort the interpreter's shutdown.
+# Skip the interpreter's shutdown, which can abort because the client's watch thread raises an exception when its
+# channel is closed.
 os._exit(0)

@@ -205,8 +205,9 @@ future_version() {
     k get --raw "$(path default Secret)?resourceVersion=9000000000000000000&resourceVersionMatch=Exact"
 }
 
-# After a write to another resource type, only the response to a progress request shows that the cache is current.
-# Without that response, the API server waits 3 s and reads from the store instead, which only its metrics reveal.
+# Checks that consistent lists of config maps are served from the watch cache. After a secret is written, the API server
+# needs the store's response to a watch progress request to know that this cache is current. Without that response, it
+# waits 3 s and reads from the store instead. Only its metrics reveal that fallback.
 consistent_list_from_cache() {
   needs_progress || return
   local i
@@ -300,7 +301,7 @@ namespace_deletion() {
     within 90 gone namespace large && prints 0 count secrets -n page-secret
 }
 
-# The API server is killed with SIGKILL. The new one compacts every 3 s instead of every 5 minutes.
+# Kills the API server with SIGKILL, and starts a new one that compacts every 3 s instead of every 5 minutes.
 restart() {
   local name pods before after
   for name in "${!pids[@]}"; do [[ $name == apiserver ]] || stop "$name"; done
@@ -313,7 +314,8 @@ restart() {
     ((after > before))
 }
 
-# A watch may start exactly at the compaction revision, so this check waits for a later compaction.
+# Checks that lists and watches at a compacted revision are refused. A watch may start exactly at the compaction
+# revision, so the check first waits until a revision later than $old has been compacted.
 compaction() {
   local secrets page old later
   secrets=$(path default Secret)
@@ -326,7 +328,7 @@ compaction() {
     prints b field .metadata.labels.a secret c1
 }
 
-# The API server logs these faults of its store, although it works around them.
+# Searches the API server's log for errors of the store. The API server works around them, so other checks miss them.
 no_complaints() {
   ! grep -E 'PrevKv=nil|compact failed|Failed to parse etcd version|Cache consistency check failed' "$work/apiserver.log"
 }

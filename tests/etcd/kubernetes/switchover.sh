@@ -16,7 +16,7 @@ switchover() {
   "$kvctl" standby verify "${both[@]}" && within 60 grep -q '"name":"c1"' "$work/Secret.log" &&
     k create configmap last && before=$(objects) && "$kvctl" standby switchover "${both[@]}" &&
     refused read-only k create configmap refused && "$kvctl" local down || return
-  # The first address of the old primary now leads to the standby, as a load balancer's would.
+  # Forward the old primary's first client port to the standby, as a load balancer would after a switchover.
   background forwarder socat "TCP-LISTEN:$base_port,bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay" \
     "TCP:127.0.0.1:$standby_port,nodelay"
   within 120 prints "$before" objects && within 60 grep -q '"code":410' "$work/Secret.log" &&

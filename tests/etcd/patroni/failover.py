@@ -1,4 +1,4 @@
-"""Runs two Patroni members with PostgreSQL on a local KvStore cluster, and kills nodes of both.
+"""Runs two Patroni members with PostgreSQL on a local KvStore cluster, and kills KvStore nodes and the Patroni leader.
 
 Usage: failover.py ENDPOINTS FIRST_PORT KVCTL quick|full, in the directory of the local cluster.
 """
@@ -105,7 +105,7 @@ class Member:
         until('the configuration is changed', lambda: call(f'{self.api}/config', settings, 'PATCH'))
 
     def crash(self):
-        """Patroni gets no chance to release its keys."""
+        """Kills Patroni with SIGKILL, so that it cannot release its keys, and then stops PostgreSQL."""
         if self.process.poll() is None:
             os.killpg(self.process.pid, signal.SIGKILL)
             self.process.wait()
@@ -170,7 +170,7 @@ def main(home, members):
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-# TMPDIR may be closed to the user postgres.
+# Use /tmp, because the user postgres may have no access to TMPDIR.
 directory, started = tempfile.mkdtemp(prefix='patroni-', dir='/tmp'), []
 try:
     if ACCOUNT:

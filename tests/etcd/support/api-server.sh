@@ -1,4 +1,4 @@
-# Sourced after start_cluster by the proofs that start and stop a Kubernetes API server themselves.
+# Sourced after start_cluster by the scripts in tests/etcd that start and stop a Kubernetes API server themselves.
 trap 'status=$?; kill -KILL ${api_server:-} 2>/dev/null || true; set +e; (exit $status); stop_cluster' EXIT
 unset KUBERNETES_SERVICE_HOST KUBERNETES_MASTER
 kubernetes=${KUBE_HOME:-${XDG_CACHE_HOME:-$HOME/.cache}/kubernetes-${KUBE_VERSION:-1.34.3}}/bin
@@ -40,7 +40,8 @@ END
 names_in() { sed -n 's/^{"type":"\([A-Z]*\)".*"metadata":{"name":"\([^"]*\)".*/\1:\2/p' "$1" | xargs; }
 has_seen() { [ "$(names_in "$1")" = "$2" ]; }
 
-# The forwarder takes the place of a load balancer at $forwarded_port. Its process group holds the connections.
+# forward_to PORT: forwards $forwarded_port to PORT with socat, which simulates a load balancer. socat gets its own
+# process group, so that `disconnect` can close all connections by killing that group.
 forward_to() {
   setsid socat TCP-LISTEN:$forwarded_port,bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay \
     TCP:127.0.0.1:"$1",nodelay 2>>socat.log &

@@ -1,4 +1,4 @@
-# Sourced after lib.sh by the proofs that run a real etcd beside the cluster. They use the etcd on the PATH.
+# Sourced after lib.sh by the scripts that run a real etcd beside the KvStore cluster. They use the etcd on the PATH.
 [ $mode != install ] || install_debian etcd-server etcd-client
 unset "${!ETCD_@}"
 
@@ -20,7 +20,8 @@ eventually() {
 # ctl ENDPOINTS ARGUMENT...: runs etcdctl with timeouts that are long enough for a busy machine.
 ctl() { etcdctl --dial-timeout 60s --command-timeout 60s --endpoints "$@"; }
 
-# start_etcd NAME PORT [SNAPSHOT]: one member on PORT and the port after it. Sets etcd to its process id.
+# start_etcd NAME PORT [SNAPSHOT]: starts a single-member etcd, restored from SNAPSHOT if given. It listens for clients
+# on PORT and for peers on PORT + 1. Sets the variable etcd to its process id.
 start_etcd() {
   local client=http://127.0.0.1:$2 peer=http://127.0.0.1:$(($2 + 1)) utility
   local member=(--data-dir "$1.etcd" --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer")
@@ -42,7 +43,7 @@ describe_store() {
   local store=$1 revision name; shift
   for revision in 0 "$@"; do
     echo "at revision $revision:"
-    # A compacted revision must be refused by both stores.
+    # Keep the error message in the output, because both stores must refuse a compacted revision.
     { ctl "$store" get "" --from-key --rev "$revision" -w fields 2>&1 || true; } |
       grep -avE '^("(ClusterID|MemberID|RaftTerm)"|\{"level")'
   done
@@ -50,7 +51,7 @@ describe_store() {
     ctl "$store" lease timetolive "$name" --keys -w fields | grep -E '^"(ID|GrantedTTL|Key)"' | sort
   done
   for name in $(ctl "$store" user list); do ctl "$store" user get "$name"; done
-  # KvStore lists the implicit permission of the role root as etcd 3.6 does, and older versions omit it.
+  # Skip the role root. KvStore and etcd 3.6 list its implicit permission, but older etcd versions do not.
   for name in $(ctl "$store" role list | sed /^root$/d); do ctl "$store" role get "$name"; done
 }
 

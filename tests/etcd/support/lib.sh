@@ -1,4 +1,5 @@
-# Sourced by the proofs in tests/etcd. It reads their arguments and starts their clusters (see README.md).
+# Sourced by the etcd compatibility tests in tests/etcd, which are called proofs (see README.md). This file parses their
+# arguments and starts their clusters.
 . "$(dirname "${BASH_SOURCE[0]}")/../../../tools/lib.sh"
 proof=$(basename "$0" .sh)
 unset "${!ETCDCTL_@}"
@@ -17,13 +18,13 @@ fail() { echo "$proof: $*"; exit 1; }
 # skip REASON: exits from a proof that cannot run on this machine.
 skip() { echo "skipped $proof: $*"; exit 0; }
 
-# missing WHAT: like skip, but fails on a machine where the programs should have been installed.
+# missing WHAT: skips the proof because a program is not installed, or fails it if KVSTORE_REQUIRE_INTEROP=1.
 missing() {
   [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || fail "$* is missing"
   skip "$* is missing (tools/dev/etcd-compatibility --install)"
 }
 
-# install_debian PACKAGE...: installs those that are missing, without starting their services.
+# install_debian PACKAGE...: installs the packages that are missing, without starting their services.
 install_debian() {
   local package absent=() status=0 policy=/usr/sbin/policy-rc.d
   for package in "$@"; do
@@ -57,9 +58,9 @@ need_kubernetes() {
   fi
 }
 
-# start_cluster [OPTION OF kvctl local up...]: three nodes in a new working directory, which are removed at the exit
-# together with the script's background jobs. Sets base_port, and endpoints to the nodes' URLs, separated by commas.
-# The proof may use the ports from base_port + 3 to base_port + 9 for programs of its own.
+# start_cluster [OPTION OF kvctl local up...]: starts three nodes in a new working directory. When the script exits, the
+# nodes and its background jobs are stopped and the directory is deleted. Sets the variables base_port and endpoints
+# (the nodes' URLs, separated by commas). The proof may use the ports base_port + 3 to base_port + 9 for other programs.
 start_cluster() {
   build_product
   claim_cluster
@@ -81,7 +82,7 @@ stop_cluster() {
   rm -rf "$directory"
 }
 
-# check_kubernetes: runs the 21 checks against the cluster, none of which may be skipped.
+# check_kubernetes: runs the 21 checks of kubernetes/checks.sh against the cluster. A skipped check counts as failed.
 check_kubernetes() {
   local summary status=0
   summary=$(KUBE_STRICT=1 KUBE_PORT=$((base_port + 9)) "$kubernetes_checks" "$endpoints") || status=$?

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Integrations.Tests.Support;
 
 /// <summary>
-/// Runs a cluster's only node with the largest disk reserve, 1 TiB, until it is disposed. The node refuses all
-/// writes unless its disk has hundreds of gibibytes free.
+/// Simulates a full disk until disposed, by restarting a cluster's only node with the maximum disk reserve of 1 TiB.
+/// The node then refuses all writes, unless its disk has hundreds of gibibytes free.
 /// </summary>
 internal sealed class FullNode(KvTestNode node, KvStoreServer full) : IAsyncDisposable
 {

@@ -15,7 +15,7 @@ internal static class Isolation
             Environment.SetEnvironmentVariable(name, "true");
         foreach (var name in (string[])["ASPIRE_DCP_USE_DEVELOPER_CERTIFICATE", "ASPIRE_ENABLE_CONTAINER_TUNNEL"])
             Environment.SetEnvironmentVariable(name, "false");
-        // The orchestrator probes every container engine that it finds on the PATH.
+        // Replace PATH, because Aspire's orchestrator probes every container engine that it finds there.
         Environment.SetEnvironmentVariable("PATH", AppContext.BaseDirectory);
         // Aspire and Orleans block threads while they start, and the pool adds threads slowly.
         ThreadPool.SetMinThreads(32, 32);

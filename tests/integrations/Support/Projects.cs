@@ -3,7 +3,7 @@ using Aspire.Hosting;
 
 namespace KvStore.Integrations.Tests.Support;
 
-/// <summary>Corresponds to the classes that an app host generates for the projects that it references.</summary>
+/// <summary>A fake of the <c>Projects</c> classes that an Aspire app host generates for its references.</summary>
 internal static class Projects
 {
     internal sealed class Api : IProjectMetadata

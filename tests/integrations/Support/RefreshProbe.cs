@@ -5,8 +5,9 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace KvStore.Integrations.Tests.Support;
 
 /// <summary>
-/// Reports when the framework resolves a name again. A test must not resume from the change token instead: the
-/// framework deadlocks if a lookup starts a refresh just as that token is calling the framework's own callback.
+/// Lets a test wait until .NET service discovery resolves a name again. A test must not wait on the change token
+/// instead, because service discovery deadlocks if a lookup starts a refresh while that token is running service
+/// discovery's own callback.
 /// </summary>
 internal sealed class RefreshProbe : IServiceEndpointProviderFactory
 {

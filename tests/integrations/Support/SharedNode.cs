@@ -20,7 +20,9 @@ public sealed class SharedNode : IAsyncLifetime
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
-    /// <summary>An application on a free loopback port. The test or the snippet registers its client.</summary>
+    /// <summary>
+    /// Creates the builder of a web application on a free loopback port. The caller must register the KvStore client.
+    /// </summary>
     public WebApplicationBuilder CreateBuilder()
     {
         var builder = WebApplication.CreateSlimBuilder();

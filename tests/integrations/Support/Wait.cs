@@ -4,7 +4,7 @@ namespace KvStore.Integrations.Tests.Support;
 
 internal static class Wait
 {
-    /// <summary>Long enough for a heavily loaded machine. Only a failing test waits for this time.</summary>
+    /// <summary>A timeout that suffices on a heavily loaded machine. Only a failing test waits this long.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
     public static async Task UntilDeletedAsync(IKvOperations keys, string key)

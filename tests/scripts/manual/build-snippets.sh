@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Compiles all C# snippets of the manual, unchanged, into one program, which runs those that terminate against 127.0.0.1:7101.
+# Compiles all C# snippets of the manual, unchanged, into one program. The program runs the snippets against
+# 127.0.0.1:7101, except for the snippets that never terminate.
 # usage: build-snippets.sh DIRECTORY    The solution must have been built.
 # A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
@@ -73,7 +74,8 @@ for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
   done < <(sed -n '/^```csharp$/,/^```$/p' "$page" | sed '/^```csharp$/d; s/^```$/\x00/')
 done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
-# The first program and the snippets that sign in run separately, on the cluster that their page has prepared.
+# The first snippet of docs/start/client.md and the snippets that sign in run only when an argument selects them,
+# because they need the cluster state that their pages prepare.
 { echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
 cd "$1"
 build_together snippets.csproj >log 2>&1 || { grep -E 'error' log | sort -u; exit 1; }

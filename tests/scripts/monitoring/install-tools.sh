@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Installs the programs that check config/ and the workflows, evaluate the alerts or serve S3 into artifacts/monitoring,
-# unless the machine has them. They come from Debian and conda-forge. No service is started. As root, it also installs strace.
+# Installs into artifacts/monitoring the programs that validate config/ and the CI workflows, evaluate the alerts and
+# serve S3. Programs that the machine already has are skipped. The others come from Debian and conda-forge, and no
+# service is started. As root, the script also installs strace.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 bin=$root/artifacts/monitoring/bin

@@ -1,7 +1,8 @@
 # Sourced after tools/lib.sh by the scripts that build programs against the product. Each start of MSBuild costs seconds,
 # so these functions reuse what the solution's build has made, and build many projects in one process.
 
-# tools/test has built the solution before it runs a script, and gives all scripts of a run one directory.
+# True if tools/test started this script. tools/test has then built the solution, and all its scripts share the
+# directory KV_RUN_DIRECTORY.
 is_test_run() { [ -n "${KV_RUN_DIRECTORY:-}" ]; }
 
 build_solution() { is_test_run || build KvStore.sln; }
@@ -12,7 +13,8 @@ pack_once() {
   feed=${KV_RUN_DIRECTORY:-$1}/feed
   test_version=0.0.2-test.c$(cksum <<<"$root" | cut -d' ' -f1)
   build_solution
-  # The compiler server must not inherit the lock.
+  # tools/pack runs with the lock's descriptor closed (9>&-), so that the long-lived compiler server does not inherit
+  # it.
   (
     flock 9
     [ ! -f "$feed/SHA256SUMS" ] || exit 0

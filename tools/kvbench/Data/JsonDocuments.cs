@@ -11,7 +11,8 @@ internal static class JsonDocuments
     public const int UsualBytes = 900;
 
     /// <summary>
-    /// The minimum size of a document, and the space that the longest item needs together with an empty note.
+    /// <c>BytesMin</c> is the minimum size of a document. <c>ItemBytesMax</c> is the space needed to add the longest
+    /// order item and still end the document with an empty note.
     /// </summary>
     private const int BytesMin = 640, ItemBytesMax = 128;
 
@@ -32,7 +33,10 @@ internal static class JsonDocuments
     private static ReadOnlySpan<byte> Item =>
         """{"sku":"%%%%%%%%%%%%","title":"* * *","quantity":^,"unitPrice":^#.##,"seller":^#######}"""u8;
 
-    /// <summary>Returns an order with as many items as fit, and a note that fills it to exactly that size.</summary>
+    /// <summary>
+    /// Returns a JSON purchase order with as many items as fit. A note field pads it to exactly
+    /// <paramref name="bytes"/> bytes.
+    /// </summary>
     public static byte[] Create(long seed, int bytes = UsualBytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytes, BytesMin);
@@ -82,7 +86,10 @@ internal static class JsonDocuments
             Append(template);
         }
 
-        /// <summary>A linear congruential generator, because seeding a <see cref="Random"/> is slow.</summary>
+        /// <summary>
+        /// Returns a pseudorandom number below <paramref name="count"/>. It uses a linear congruential generator,
+        /// because seeding a <see cref="Random"/> is slow.
+        /// </summary>
         private int Next(int count)
         {
             _state = _state * 6364136223846793005 + 1442695040888963407;

@@ -3,9 +3,9 @@ namespace KvStore.Bench.Data;
 /// <summary>The order in which new keys arrive.</summary>
 internal enum KeyOrder
 {
-    /// <summary>Each key lies at a random place among the earlier ones, as with hashes and random ids.</summary>
+    /// <summary>Each new key sorts at a random position among the existing keys, as hashes and random ids do.</summary>
     Random,
 
-    /// <summary>Each key follows the last one of its range, as with counters and timestamps.</summary>
+    /// <summary>Each new key sorts after all existing keys of its range, as counters and timestamps do.</summary>
     Ascending,
 }

@@ -22,10 +22,10 @@ internal sealed record RecordSet(int ValueBytes, string Letters)
 
     public int CountOf(double gigabytes) => Math.Max(1, (int)(gigabytes * 1e9 / RecordBytes));
 
-    /// <summary>Returns one of the letters, followed by 15 hexadecimal digits.</summary>
+    /// <summary>Returns a record's key: one character of <c>Letters</c>, followed by 15 hexadecimal digits.</summary>
     public KvBytes KeyOf(int number)
     {
-        // Multiplying by an odd number permutes the numbers of 60 bits, so no two keys are equal.
+        // Scramble multiplies by an odd constant, which permutes the 60-bit numbers, so no two keys are equal.
         var digits = Order == KeyOrder.Random ? Scramble(number) & (ulong.MaxValue >> 4) : (ulong)number;
         var key = new byte[KeyBytes];
         Utf8Formatter.TryFormat(digits, key, out _, new('x', KeyBytes));
@@ -33,13 +33,15 @@ internal sealed record RecordSet(int ValueBytes, string Letters)
         return key;
     }
 
-    /// <summary>Checks a value's length, and the tag with which a random value begins.</summary>
+    /// <summary>
+    /// Checks a value's length. A random value must also begin with the 4-byte tag derived from the record's number.
+    /// </summary>
     public bool IsValueOf(int number, ReadOnlySpan<byte> value) =>
         value.Length == ValueBytes && (IsJson || BinaryPrimitives.ReadUInt32LittleEndian(value) == TagOf(number));
 
     /// <summary>
-    /// Writes new values with bulk loads. Each load is sorted, but random keys scatter it over the whole keyspace, so
-    /// neighbouring keys still lie far apart in the log.
+    /// Writes new values with bulk loads. Each load is sorted, but in random key order its keys are spread over the
+    /// whole keyspace, so neighbouring keys still lie far apart in the server's log.
     /// </summary>
     public Task LoadAsync(KvClient client, IEnumerable<int> numbers, CancellationToken cancellationToken) =>
         Parallel.ForEachAsync(numbers.Chunk(KeysPerLoad),
