@@ -3,7 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Testing.Tests;
 
-/// <summary>An application's wrapper of a client with its own serializer, and without indexes and snapshots.</summary>
+/// <summary>
+/// Simulates an application's own wrapper around a client. The wrapper has its own serializer, and throws if indexes or
+/// snapshots are used.
+/// </summary>
 public class ClientWrapper : DispatchProxy
 {
     private IKvOperations? _inner;

@@ -81,7 +81,8 @@ public sealed class CollectionFaultTests
     }
 
     /// <summary>
-    /// Uses few ids and addresses, so that writers collide. The ids are spread over all steps of the index build.
+    /// Returns a random member. There are only 24 ids and email addresses, so that writers collide. The ids are 16
+    /// apart, so that every step of the index build covers some of them.
     /// </summary>
     private static Member RandomMember(Random random) => new(random.Next(24) * 16,
         random.Next(5) == 0 ? null : $"{random.Next(24) * 16}", $"city{random.Next(3)}", random.Next(3));

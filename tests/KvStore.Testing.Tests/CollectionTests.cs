@@ -72,7 +72,8 @@ public sealed class CollectionTests(OneNode node)
             Assert.Equal(("email", "ann"), (taken.Index, taken.Values.Single().AsString()));
             Assert.Matches(@"'email' of the collection 'members'.*\(ann\)", taken.Message);
             await Assert.ThrowsAsync<KvUniqueViolationException>(() => members.InsertAsync(tx, new(2, "new")));
-            // Only the client's prefix makes the entry of the second city too long.
+            // All three cities are invalid. The index entry of the second city exceeds the key size limit only once the
+            // client's prefix is added.
             foreach (var city in new[] { new string('x', 5000), new string('x', 4050), null! })
                 await Assert.ThrowsAsync<KvInvalidArgumentException>(() => members.PutAsync(tx, new(2, "new", city)));
         });

@@ -7,7 +7,7 @@ using static KvStore.Testing.Tests.Issue;
 
 namespace KvStore.Testing.Tests;
 
-/// <summary>Collections whose indexes the cluster maintains, and the SDK's calls beneath them.</summary>
+/// <summary>Tests collections with server-side indexes, and the SDK's index calls that these collections use.</summary>
 [Collection(nameof(OneNode))]
 public sealed class IndexedCollectionTests(OneNode node)
 {
@@ -22,7 +22,7 @@ public sealed class IndexedCollectionTests(OneNode node)
         await _client.DeleteAsync(key);
         Assert.Null(await issues.FindAsync(BySlug, ["crash"]));
 
-        // A restore of a prefix loads its keys in this way.
+        // Write the key with a bulk load, as the restore of a prefix does.
         await _client.LoadAsync([new KvLoadEntry(key, saved.Value)]);
         var taken = await Assert.ThrowsAsync<KvUniqueViolationException>(() => issues.PutAsync(new(2, "CRASH")));
         Assert.Equal(("slug", "crash"), (taken.Index, taken.Values.Single().AsString()));
@@ -147,8 +147,8 @@ public sealed class IndexedCollectionTests(OneNode node)
         var query = new KvCollectionQuery { Equal = ["ui"] };
         List<string> seen = [];
 
-        // The transaction belongs to the client without a prefix, which also checks that the collection still applies
-        // its own prefix.
+        // Start the transaction on the client that has no prefix, to check that the collection still applies its own
+        // prefix.
         await node.Cluster.Client.RunAsync(async tx =>
         {
             await issues.DeleteAsync(tx, [1]);

@@ -17,16 +17,16 @@ public sealed class Bank(KvClient client, TimeSpan pause)
 
     private static readonly TimeSpan AuditPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>One name for each range of the default keyspace.</summary>
+    /// <summary>The account owners. Each name sorts into a different range of the default keyspace.</summary>
     private static readonly string[] Owners = ["ann", "ian", "pat", "zoe"];
 
     private static readonly string[] Keys =
         [.. Enumerable.Range(0, Accounts).Select(i => $"{Owners[i % Owners.Length]}{i}/balance")];
 
-    /// <summary>The balances that follow from the transfers that have returned.</summary>
+    /// <summary>The expected balance of each account, given all transfers that have completed.</summary>
     private readonly long[] _expected = [.. Enumerable.Repeat(OpeningBalance, Accounts)];
 
-    /// <summary>Opens the accounts and transfers money until a task completes.</summary>
+    /// <summary>Opens the accounts and transfers money until <paramref name="stop"/> completes.</summary>
     /// <exception cref="InvalidDataException">A total or a balance is wrong.</exception>
     public async Task RunAsync(Task stop, TextWriter output)
     {

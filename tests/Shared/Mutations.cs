@@ -26,7 +26,10 @@ internal sealed class Mutations(byte[] valid)
     /// <summary>The most that the parser may allocate on the calling thread for one input.</summary>
     public long AllocatedBytesMax { get; init; } = 16 << 20;
 
-    /// <summary>Fragments with a meaning in the format, such as keywords or quotes, which are inserted too.</summary>
+    /// <summary>
+    /// Byte sequences that have a meaning in the format, such as keywords or quotes. Some mutations insert one of them
+    /// into the input.
+    /// </summary>
     public IReadOnlyList<byte[]> Tokens { get; init; } = [];
 
     /// <summary>Runs <paramref name="parse"/> on the valid input, which must be accepted, and then on each mutation.

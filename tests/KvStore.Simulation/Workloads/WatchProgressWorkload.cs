@@ -50,7 +50,10 @@ internal sealed class WatchProgressWorkload : IWorkload
             WatchAsync(client, legs));
     }
 
-    /// <summary>After the faults, every client must receive a notification that covers all writes.</summary>
+    /// <summary>
+    /// Runs after the faults have ended. Resumes the watches of each client and requests progress. The progress
+    /// notification must arrive and cover all writes.
+    /// </summary>
     public async Task ReadAllAsync(SimulatedClient client)
     {
         _log.Look();
@@ -113,7 +116,8 @@ internal sealed class WatchProgressWorkload : IWorkload
         {
             var stream = new SharedWatchStream(client, range, _check);
             var delivering = stream.DeliverAsync();
-            // A stream ignores progress requests while one of its watches starts in the future.
+            // Resume only the watches that have started and are behind the newest revision. A stream ignores progress
+            // requests while one of its watches starts at a future revision.
             var newest = _log.NewestOf(range.Id);
             foreach (var leg in legs.Where(leg => !leg.IsOver && leg.First != 0 && leg.Position < newest))
                 await stream.CreateAsync(leg);

@@ -11,8 +11,8 @@ namespace KvStore.Simulation.Workloads;
 
 /// <summary>
 /// Clients write bursts while they watch a key, a prefix or a whole range, from now or from a past or future revision.
-/// Queues are small and history is short, so that watches fall behind and are compacted. In a run across groups, the
-/// writes are <see cref="BlindWrites"/>.
+/// The watch queues are small and little history is retained, so that watches fall behind and need revisions that have
+/// been compacted. If the run tests transactions across Raft groups, the clients write with <see cref="BlindWrites"/>.
 /// </summary>
 internal sealed class WatchWorkload : IWorkload
 {

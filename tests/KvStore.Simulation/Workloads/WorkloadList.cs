@@ -11,16 +11,17 @@ internal static class WorkloadList
     /// <summary>Which seeds or options select a workload when the command line does not name it.</summary>
     private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups, AcrossGroupsWhenNamed }
 
-    /// <summary>The name that selects all workloads across groups.</summary>
+    /// <summary>The command-line name that selects every workload marked <c>Runs.AcrossGroups</c>.</summary>
     private const string AllAcrossGroups = "cross";
 
     /// <summary>The workload that makes the nodes compress their log files.</summary>
     private const string WithCompression = "compression";
 
     /// <summary>
-    /// Of every <c>SeedsInTurn</c> seeds, one runs the transaction workloads, one runs the election workloads, and the
-    /// rest run the usual workloads. If every seed ran all workloads, each would have only one or two clients. No
-    /// planted bug relies on a transaction seed or an election seed for its detection.
+    /// Of every <c>SeedsInTurn</c> seeds, one seed runs the transaction workloads, one seed runs the election
+    /// workloads, and the rest run the usual workloads. The workloads take turns because a run divides its clients
+    /// among them: running all at once would leave each workload only one or two clients. The bugs that are planted to
+    /// test the simulator are all detected without a transaction seed or an election seed.
     /// </summary>
     private const ulong SeedsInTurn = 32, TransactionsAt = 12, ElectionsAt = 28;
 
@@ -73,7 +74,10 @@ internal static class WorkloadList
     public static bool Compresses(string? names) =>
         names is not null && IsNamed(WithCompression, Runs.WhenNamed, names);
 
-    /// <summary>Creates the named workloads, or those of the seed. The clients are divided among them.</summary>
+    /// <summary>
+    /// Creates the workloads listed in <paramref name="names"/>. If the list is null, the run's seed selects the
+    /// workloads. The run's clients are divided among the workloads.
+    /// </summary>
     public static IReadOnlyList<IWorkload> Make(SimulationRun run, string? names)
     {
         var ofSeed = (run.Seed % SeedsInTurn) switch { TransactionsAt => Runs.Transactions,

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// The bytes of a frame: either a private copy in a pooled array, which its last owner returns, or a shared, cached
-/// array.
+/// The encoded bytes of a frame. They are either a private copy in a pooled array, which the last owner must return
+/// with <c>Release</c>, or a cached array that all copies of the frame share.
 /// </summary>
 internal readonly struct EncodedFrame
 {

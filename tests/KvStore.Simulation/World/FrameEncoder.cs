@@ -6,8 +6,9 @@ using KvStore.Node.Peer;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// Encodes frames. Snapshot chunks are the largest frames, and an unacknowledged one is resent twice per second. Its
-/// bytes are therefore cached from the second send on, for as long as the sender keeps the chunk.
+/// Encodes frames. Snapshot chunks are the largest frames, and an unacknowledged chunk is resent twice per second. The
+/// encoded bytes of a chunk are therefore cached when it is sent a second time, and stay cached for as long as the
+/// sender keeps the chunk.
 /// </summary>
 internal sealed class FrameEncoder
 {

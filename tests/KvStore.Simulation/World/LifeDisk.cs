@@ -4,8 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// The machine's disk as one process sees it. It stops working when the process exits, and the process can be paused at
-/// each call.
+/// The machine's disk as one run of the node's process sees it. The simulator can pause the process at each disk
+/// operation, and disk operations throw once the process has exited.
 /// </summary>
 internal sealed class LifeDisk(MemoryFileSystem disk, NodeLife life) : IFileSystem
 {

@@ -25,7 +25,7 @@ internal sealed class NodeClock(VirtualClock clock)
         Rate = rate;
     }
 
-    /// <summary>Jumps forward, which a monotonic clock must not do.</summary>
+    /// <summary>Makes the clock jump forward. This is a fault, because a correct monotonic clock never jumps.</summary>
     public void Jump(TimeSpan by)
     {
         Rebase();

@@ -41,7 +41,8 @@ internal sealed class NodeKeys(VirtualRandom random)
         EncryptedFileSystem.OpenUnchanged(disk, directory, _all);
 
     /// <summary>
-    /// Flips a bit in every stored version of a file, whichever encryption key the version's name refers to.
+    /// Flips a bit in a file on the disk. An encrypted file's stored name includes the id of its data key, so one path
+    /// can have several stored versions. The bit is flipped in all of them.
     /// </summary>
     public static void FlipBit(MemoryFileSystem disk, string path, long bit)
     {

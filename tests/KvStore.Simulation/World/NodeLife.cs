@@ -4,9 +4,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// One run of a node's process, from start to exit. All its access to time, disk and network passes through this class.
-/// The process can therefore be paused at any such point, and code that is still on the stack of a dead process has no
-/// effect.
+/// One run of a node's process, from start to exit. Every access of the process to the clock, the disk or the network
+/// passes through this class, and is called a yield point. The simulator can pause the process at any yield point.
+/// After the process has died, yield points throw, so code that is still on its stack has no effect.
 /// </summary>
 internal sealed class NodeLife(VirtualNode node) : ITimeSource
 {

@@ -13,7 +13,9 @@ internal sealed class RegionLayout(IReadOnlyList<string> names, TimeSpan roundTr
 
     public IReadOnlyList<string> Names => names;
 
-    /// <summary>The greatest random addition to a round trip. Each direction adds up to half of it.</summary>
+    /// <summary>
+    /// The maximum random delay that is added to a round trip. Each direction adds up to half of this value.
+    /// </summary>
     public TimeSpan Jitter { get; init; }
 
     /// <summary>The bandwidth from one node to a node in another region. Zero means no limit.</summary>

@@ -5,8 +5,9 @@ using KvStore.Raft;
 namespace KvStore.Simulation.World;
 
 /// <summary>
-/// A running hash of all events, which must be equal in two runs of a seed. The hash after each simulated second is
-/// kept, to locate a difference. With a writer, it also produces a readable trace.
+/// A running hash of all simulation events, which must be equal in two runs of the same seed. The hash is also saved
+/// after each simulated second, to show when two runs diverged. If a writer is given, the class also writes a readable
+/// trace.
 /// </summary>
 internal sealed class TraceLog(VirtualClock clock, TextWriter? writer)
 {

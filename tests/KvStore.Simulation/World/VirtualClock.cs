@@ -9,8 +9,8 @@ namespace KvStore.Simulation.World;
 internal sealed class VirtualClock
 {
     /// <summary>
-    /// A min-heap, which is faster here than the library's queues. The actions are stored apart from it, because moving
-    /// references costs more than moving numbers.
+    /// The pending events as a min-heap, which is faster here than .NET's collections. The events' actions are in a
+    /// separate array, because reordering the heap would be slower if its elements held references.
     /// </summary>
     private Event[] _events = new Event[64];
     private int _count;
@@ -46,7 +46,7 @@ internal sealed class VirtualClock
         if (to > Now) Now = to;
     }
 
-    /// <summary>Runs one event that is due.</summary>
+    /// <summary>Runs the earliest event if it is due. Returns false if no event is due.</summary>
     public bool RunDue()
     {
         if (_count == 0 || _events[0].Time > Now.Nanoseconds) return false;

@@ -12,7 +12,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>A cluster on one thread, whose time, network, disks and workers are virtual and follow one seed.</summary>
+/// <summary>
+/// A simulated cluster that runs on one thread. Its time, network, disks and workers are virtual, and one seed
+/// determines their behaviour.
+/// </summary>
 internal sealed class VirtualCluster : IDisposable
 {
     /// <summary>
@@ -28,15 +31,17 @@ internal sealed class VirtualCluster : IDisposable
     private readonly IReadOnlyList<InitialNode> _founders;
     /// <summary>All nodes that have ever existed, in order of id.</summary>
     private readonly List<VirtualNode> _nodes;
-    /// <summary>How many workers of each node may run, as <see cref="CountRunnable"/> last found.</summary>
+    /// <summary>
+    /// The number of runnable workers of each node, as of the last call of <see cref="CountRunnable"/>.
+    /// </summary>
     private readonly List<int> _runnable;
     private int _nesting;
 
     public VirtualCluster(ulong seed, int nodes = 3, TextWriter? trace = null, bool encrypts = false,
         VirtualCluster? beside = null)
     {
-        // Two clusters that run alternately on one thread must share its synchronization context, so that each can run
-        // its continuations.
+        // Two clusters that run alternately on one thread must share one synchronization context, so that pending
+        // continuations run no matter which cluster is being advanced.
         _context = beside?._context ?? new();
         SynchronizationContext.SetSynchronizationContext(_context);
         (Seed, Encrypts) = (seed, encrypts);
@@ -105,7 +110,7 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
     public bool PagesIndex { get; init; }
 
-    /// <summary>Whether the nodes have <see cref="NodeKeys"/>.</summary>
+    /// <summary>Whether the nodes use encryption at rest, with master keys from <see cref="NodeKeys"/>.</summary>
     public bool Encrypts { get; }
 
     /// <summary>Whether the nodes have a record cache, which is so small that it evicts all the time.</summary>
@@ -114,7 +119,9 @@ internal sealed class VirtualCluster : IDisposable
     /// <inheritdoc cref="MemoryStorage.MemoryRecordStore.SweepsSlowly"/>
     public bool SweepsSlowly { get; init; }
 
-    /// <summary>If it is set, the nodes compress their log files.</summary>
+    /// <summary>
+    /// The counters of log file compression. The nodes compress their log files only if this is not null.
+    /// </summary>
     public MemoryStorage.CompressionCounts? Compression { get; init; }
 
     /// <summary>Called after each iteration of a worker.</summary>
@@ -165,7 +172,10 @@ internal sealed class VirtualCluster : IDisposable
         RunUntil(() => Up.All(node => node.Node.NotReadyReason is null), TimeSpan.FromSeconds(30),
             () => string.Join("; ", Up.Select(node => $"{node.Id}: {node.Node.NotReadyReason}")));
 
-    /// <summary>Advances the simulation until the condition holds, and fails at a limit of virtual time.</summary>
+    /// <summary>
+    /// Advances the simulation until the condition holds. Throws if that takes more virtual time than
+    /// <paramref name="limit"/>.
+    /// </summary>
     public void RunUntil(Func<bool> condition, TimeSpan limit, Func<string>? state = null)
     {
         var end = Clock.Now + limit;
@@ -186,8 +196,8 @@ internal sealed class VirtualCluster : IDisposable
     }
 
     /// <summary>
-    /// Runs the other processes while one is paused within a worker iteration, until the time has passed or that
-    /// process has died.
+    /// Runs the rest of the simulation while the process <paramref name="standing"/> is paused within a worker
+    /// iteration. Returns when <paramref name="time"/> has passed or the paused process has died.
     /// </summary>
     public void RunAside(TimeSpan time, NodeLife standing)
     {
@@ -232,7 +242,7 @@ internal sealed class VirtualCluster : IDisposable
             var (node, worker) = FindRunnable(Random.Next(runnable), now);
             Trace.Turn(node.Id, worker.Name);
             worker.RunIteration();
-            // An iteration takes time, so that no two inputs of a loop have the same timestamp.
+            // Advance the clock after each iteration, so that no two inputs of a worker loop have the same timestamp.
             Clock.Advance(Clock.Now + TimeSpan.FromMicroseconds(1 + Random.Next(20)));
             IterationEnded?.Invoke(node, worker);
             return;
@@ -270,7 +280,8 @@ internal sealed class VirtualCluster : IDisposable
     }
 
     /// <summary>
-    /// The cluster map of some node. After a power cut of all nodes, it may have to be replayed from the log first.
+    /// The cluster map of the first running node that has a map. If no node has a map, as after a power cut of all
+    /// nodes, the getter advances the simulation until a node has replayed the map from its log.
     /// </summary>
     public ClusterMap Map
     {
@@ -293,7 +304,7 @@ internal sealed class VirtualCluster : IDisposable
         return LeaderOf(group)!;
     }
 
-    /// <summary>Proposes at the leader and waits for the outcome.</summary>
+    /// <summary>Proposes a put at the leader of the key's group, and waits for the outcome.</summary>
     public CommandResult Put(string key, string value)
     {
         var range = RangeOf(key);

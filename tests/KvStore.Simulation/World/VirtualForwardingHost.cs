@@ -9,7 +9,7 @@ internal sealed class VirtualForwardingHost(VirtualCluster cluster, VirtualNode 
     private readonly NodeLife _life = node.Life;
     private readonly VirtualRandom _random = VirtualRandom.Stream(cluster.Seed, $"thread pool of {node.Id}");
 
-    /// <summary>The random delays reorder the work, as several threads would.</summary>
+    /// <summary>Runs the work after a random delay, which reorders work items as a thread pool would.</summary>
     public void Defer(Action work) =>
         cluster.Clock.After(TimeSpan.FromMicroseconds(1 + _random.Next(300)), () => node.WhenThawed(() => Run(work)));
 

@@ -59,10 +59,10 @@ internal sealed class VirtualNode
     /// <summary>When the process exited. The value is meaningless while the node is up.</summary>
     public MonotonicTime DownSince { get; private set; }
 
-    /// <summary>When the process was last paused.</summary>
+    /// <summary>When the last pause of the process ended.</summary>
     public MonotonicTime StoodStill { get; private set; }
 
-    /// <summary>How far its wall clock is ahead of the true time.</summary>
+    /// <summary>How far the machine's wall clock is ahead of the true time.</summary>
     public TimeSpan WallClockError { get; set; }
 
     /// <summary>Changes the settings of the next start.</summary>
@@ -129,7 +129,7 @@ internal sealed class VirtualNode
         _whenThawed.Clear();
     }
 
-    /// <summary>Stops the process between two worker iterations.</summary>
+    /// <summary>Pauses the process between two worker iterations, for the given time.</summary>
     public void Freeze(TimeSpan time)
     {
         var life = Life;
@@ -152,7 +152,9 @@ internal sealed class VirtualNode
     }
 
     /// <summary>
-    /// Pauses the process within a worker iteration, before its n-th next access to the clock, disk or network.
+    /// Schedules a pause in the middle of a worker iteration. A yield point is a place where the process accesses the
+    /// clock, the disk or the network. The process will pause for <paramref name="time"/> at yield point number
+    /// <paramref name="yields"/>, counted from now.
     /// </summary>
     public void PauseInside(int yields, TimeSpan time) => (_pauseAfterYields, _pause) = (yields, time);
 

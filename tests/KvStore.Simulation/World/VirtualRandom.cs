@@ -1,6 +1,9 @@
 namespace KvStore.Simulation.World;
 
-/// <summary>SplitMix64. Each consumer has its own stream, so that omitting one fault changes no other draw.</summary>
+/// <summary>
+/// A SplitMix64 random number generator. Each consumer has its own stream of numbers, so that omitting one fault does
+/// not change the numbers that other consumers get.
+/// </summary>
 internal sealed class VirtualRandom(ulong seed)
 {
     private ulong _state = seed;

@@ -3,7 +3,7 @@ using KvStore.Raft;
 
 namespace KvStore.Simulation.World;
 
-/// <summary>Tracks when one worker wants to run, and whether it may.</summary>
+/// <summary>Tracks when one worker is next due to run, and whether it is blocked from running.</summary>
 internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWorkerHost host, int place) : IWakeup
 {
     private const long Always = long.MinValue, Never = long.MaxValue;
@@ -14,7 +14,7 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
     private bool _isInside;
 
     public string Name => worker.Name;
-    /// <summary>The position among the workers of its host.</summary>
+    /// <summary>The index of this worker in its host's list of workers.</summary>
     public int Place => place;
     public bool IsStalled { get; set; }
     public bool IsBrief => worker.IsBrief;

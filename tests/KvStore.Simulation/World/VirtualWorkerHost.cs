@@ -30,8 +30,9 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
     }
 
     /// <summary>
-    /// Returns the number of runnable workers, and the time at which the next one becomes runnable. The scheduler calls
-    /// this before every worker iteration, so the result is cached until a worker changes or that time arrives.
+    /// Returns the number of workers that are runnable now, and the earliest time at which another worker becomes
+    /// runnable. The scheduler calls this before every worker iteration, so the result is cached until a worker changes
+    /// or that time arrives.
     /// </summary>
     public (int Runnable, long Next) Count(long now)
     {

@@ -15,7 +15,10 @@ public sealed class EncryptedFileTests
     private readonly MemoryFileSystem _disk = NewDisk();
     private readonly Random _random = new(1);
 
-    /// <summary>The hashes were computed from the format's description with OpenSSL's XTS and GCM.</summary>
+    /// <summary>
+    /// The expected hashes were computed independently, by following the format's documentation with OpenSSL's XTS and
+    /// GCM.
+    /// </summary>
     [Fact]
     public void The_stored_bytes_are_those_of_the_standard_modes()
     {

@@ -29,7 +29,8 @@ public sealed class KeyChangeTests
     {
         var (filled, initial) = (NewDisk(), new Workload());
         initial.Run(Start(filled, Settings[from], _random), Enumerable.Repeat(0, 4));
-        // A quick run skips some operations, so each of the three cases starts at a different offset.
+        // A quick run interrupts only every third disk operation. The three test cases start at different offsets, so
+        // that they skip different operations.
         var (stop, isFinished) = (TestSize.Of(-to, 0), false);
         while (!isFinished)
         {
@@ -182,7 +183,9 @@ public sealed class KeyChangeTests
         }
     }
 
-    /// <summary>Writes to a log that recycles its segments, and replaces a sealed file.</summary>
+    /// <summary>
+    /// A test workload that writes to a WAL with segment recycling, and repeatedly replaces the MANIFEST file.
+    /// </summary>
     private sealed record Workload
     {
         private WalModel _acknowledged = new(), _inFlight = new();
@@ -190,7 +193,8 @@ public sealed class KeyChangeTests
 
         /// <summary>
         /// Appends one WAL batch and replaces the MANIFEST file for each element of <paramref name="steps"/>. The
-        /// values are ignored, so a caller can pass a lazy file rewrite to interleave these writes with its steps.
+        /// elements' values are ignored. A caller can pass an iterator that rewrites files step by step, so that these
+        /// writes happen between the steps of the rewrite.
         /// </summary>
         public void Run(IFileSystem files, IEnumerable<int> steps)
         {

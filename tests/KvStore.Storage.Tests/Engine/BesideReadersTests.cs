@@ -6,8 +6,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Readers run concurrently with the apply thread, which writes, compacts and checkpoints, and with a background
-/// worker, which reclaims space. Every result must be consistent with the known writes.
+/// Tests readers that run concurrently with two other threads. The apply thread writes, compacts and checkpoints, and a
+/// background worker reclaims space. Every read result must be consistent with the <c>KnownWrites</c> model.
 /// </summary>
 public sealed class BesideReadersTests
 {
@@ -16,8 +16,7 @@ public sealed class BesideReadersTests
     private readonly ConcurrentQueue<Exception> _checkpointFailures = new();
     private volatile bool _isWritten;
     /// <summary>
-    /// The numbers of checkpoints that the writer has begun, of checkpoints that the reclaim worker has handled, and of
-    /// reclaim passes.
+    /// Three counters: checkpoints begun by the writer, checkpoints handled by the reclaim worker, and reclaim passes.
     /// </summary>
     private volatile int _begun, _handled, _passes;
 

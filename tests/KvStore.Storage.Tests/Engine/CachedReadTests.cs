@@ -8,7 +8,10 @@ namespace KvStore.Storage.Tests.Engine;
 /// <summary>Reads through the record cache from a FASTER store whose memory holds only its newest records.</summary>
 public sealed class CachedReadTests : IDisposable
 {
-    /// <summary>The first half of the keys is always on disk, because the rest exceeds the store's memory.</summary>
+    /// <summary>
+    /// The records of the first <c>OldKeys</c> keys are always on disk, because the later records alone exceed the
+    /// store's memory.
+    /// </summary>
     private const int Keys = 2000, OldKeys = Keys / 2;
 
     private readonly StoreTwins _twins = new("faster") { NothingIsCached = true };

@@ -15,8 +15,8 @@ public sealed class CheckpointCommitTests : IDisposable
     public void Dispose() => _twins.Dispose();
 
     /// <summary>
-    /// Committing a checkpoint waits for the disk and for the thread pool. It needs its own thread, because it would
-    /// stall the writer or the pool.
+    /// Committing a checkpoint blocks on the disk and on thread pool work. The commit must therefore run on a dedicated
+    /// thread, where it stalls neither the writer nor the thread pool.
     /// </summary>
     [Fact]
     public void The_manifest_is_written_neither_by_the_writer_nor_by_the_thread_pool()
@@ -103,7 +103,8 @@ public sealed class CheckpointCommitTests : IDisposable
         _twins.LogSyncsMayEnd.Reset();
         store.BeginCheckpoint(default, _ => { });
 
-        // The callback unblocks the sync, so that the test does not hang if a reclaim step starts.
+        // No reclaim step should start here. If a step does start, the callback unblocks the sync, so that the test
+        // fails instead of hanging.
         var step = store.Reclaim(store.LogEnd, (in RecordId _, ReadOnlySpan<byte> _) =>
         {
             _twins.LogSyncsMayEnd.Set();

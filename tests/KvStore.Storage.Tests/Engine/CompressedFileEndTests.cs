@@ -4,7 +4,10 @@ using KvStore.Storage.Engine.Faster;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Reads and restarts at the end of a compressed log file, which is full to its last byte.</summary>
+/// <summary>
+/// Tests reads and restarts at the end of a compressed log file. The tests fill the file with records up to its last
+/// byte.
+/// </summary>
 public sealed class CompressedFileEndTests : IDisposable
 {
     private const int FileBytes = 1 << 20, FasterHeaderBytes = 36, RecordBytes = 1024;
@@ -18,8 +21,9 @@ public sealed class CompressedFileEndTests : IDisposable
     {
         using var store = Open();
         var last = FillAndCompress(store);
-        // Put a larger record ahead of the file's last record in its hash chain. FASTER reads the next record of a
-        // chain with the length of the previous one, so that read extends beyond the end of the file.
+        // Append a larger record to the hash chain of the file's last record. When FASTER follows a chain, it sizes
+        // each read by the record that it has just read. Its read of the file's last record therefore extends beyond
+        // the end of the file.
         Append(store, IdWithHashOf(last), 32 * RecordBytes);
         for (var i = 1UL; store.LogEnd < 2 * FileBytes; i++) Append(store, IdOf(last.Revision.Value + i), RecordBytes);
 

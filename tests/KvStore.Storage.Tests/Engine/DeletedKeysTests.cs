@@ -32,8 +32,8 @@ public sealed class DeletedKeysTests
     }
 
     /// <summary>
-    /// Writes to consecutive keys split, empty and refill the leaves and branches of the index tree, and compactions
-    /// rebuild the tree.
+    /// The test writes and deletes keys in whole intervals, so that the leaves and branches of the index tree are
+    /// split, emptied and refilled. It also runs compactions, which rebuild the tree.
     /// </summary>
     [Theory, MemberData(nameof(Seeds))]
     public void Scans_agree_with_a_model_at_every_retained_revision(int seed)

@@ -27,7 +27,8 @@ public sealed class EngineCrashTests
             {
                 var survivor = run.FileSystem.CrashClone(seed * 1_000_003 + (ulong)stop);
                 var recovered = run.CheckRecovered(survivor);
-                // Recovery must log no index rebuild, because the stored index is durable before its checkpoint is.
+                // Recovery must not log an index rebuild, because the stored index becomes durable before the
+                // checkpoint that uses it.
                 Assert.Empty(run.Log.Take());
                 // A second crash follows soon, to interrupt recovery or the first checkpoint after it.
                 survivor.StopAtOperation = survivor.OperationCount + 1 + (stop * 7 + (long)seed * 5) % 23;

@@ -21,10 +21,13 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public long LogBytesRead;
     /// <summary>The number of upcoming disk reads of the record log that fail.</summary>
     public int FailingLogReads;
-    /// <summary>The free space to report, or null for that of the real disk.</summary>
+    /// <summary>The free space to report, or null to report the free space of the real disk.</summary>
     public long? FreeBytes { get; set; }
     public bool NothingIsCached { get; set; }
-    /// <summary>The part of the path that identifies the files whose reads and syncs are controlled.</summary>
+    /// <summary>
+    /// A path substring that selects the files whose reads and syncs this class intercepts. The default selects the
+    /// record log.
+    /// </summary>
     public string WatchedFiles { get; set; } = "/hlog.log.";
     /// <summary>Whether a thread pool thread has blocked on disk I/O of the record log.</summary>
     public volatile bool PoolThreadWaited;

@@ -60,7 +60,10 @@ public sealed class GroupStoreTests
         Assert.Equal("v", Get(range, "k"));
     }
 
-    /// <summary>All thread pool threads may be blocked on reads, so completing a read must not require one.</summary>
+    /// <summary>
+    /// Checks that <c>GetManyAsync</c> returns the same values as single reads. No thread pool thread may block on the
+    /// disk: if all of them were blocked, none would be left to complete the reads.
+    /// </summary>
     [Theory, InlineData("memory", false), InlineData("faster", false), InlineData("faster", true)]
     public async Task Many_keys_are_read_as_one_is_from_the_disk_too(string kind, bool isCold)
     {

@@ -9,9 +9,9 @@ public sealed class HistoryJumpTests
     private const int Versions = 5000, PerMilestone = 16;
 
     /// <summary>
-    /// Every 16th version of a key is a milestone, and the milestones form a skew-binary skip list. In such a list, a
-    /// milestone's jump spans the two preceding jumps if they have equal length, and otherwise points to the previous
-    /// milestone.
+    /// Every 16th version of a key is a milestone, which has a jump pointer to an older milestone. The pointers form a
+    /// skew-binary skip list. If the previous milestone's jump and the jump after it have equal length, a new milestone
+    /// points to where those two jumps end. Otherwise, it points to the previous milestone.
     /// </summary>
     [Fact]
     public void A_milestone_jumps_where_a_skew_binary_list_does()

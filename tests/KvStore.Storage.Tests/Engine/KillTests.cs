@@ -11,8 +11,8 @@ using Xunit.Abstractions;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Tests FASTER on the real disk with SIGKILL and power cuts at random times, in a process that writes, compacts,
-/// checkpoints and reclaims. KVSTORE_KILL_ROUNDS sets the number of rounds.
+/// Tests the recovery of FASTER on the real disk. A child process writes, compacts, checkpoints and reclaims until the
+/// test ends it at a random time, with SIGKILL or a power cut. KVSTORE_KILL_ROUNDS sets the number of rounds.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -84,7 +84,8 @@ public sealed class KillTests(ITestOutputHelper output)
         try
         {
             for (var passes = _passes; _passes == passes;) TakeNext();
-            // The second checkpoint begins after the pass and frees its space. Without it, the log would only grow.
+            // Wait for at least two more checkpoints. The second is certain to begin after the reclaim pass, so it
+            // frees the reclaimed space. Otherwise, the log would only grow.
             for (var checkpoints = _checkpoints + random.Next(2, 7); _checkpoints < checkpoints;) TakeNext();
             writer.WaitForExit(random.Next(0, 80));
             end(writer);
@@ -108,7 +109,8 @@ public sealed class KillTests(ITestOutputHelper output)
         Assert.False(line.StartsWith("failed", StringComparison.Ordinal), line);
         if (line == "reclaimed") _passes++;
         if (line.StartsWith("begin ", StringComparison.Ordinal)) begun.Add(line[6..]);
-        // A checkpoint can be reported after its successor, which has already replaced it.
+        // The writer can report a checkpoint as done after it has reported a newer checkpoint. Ignore such a late
+        // report, because the newer checkpoint has replaced the older.
         if (!line.StartsWith("done ", StringComparison.Ordinal) || !begun.Contains(line[5..])) return;
         _completed = line[5..];
         begun.RemoveRange(0, begun.IndexOf(_completed) + 1);

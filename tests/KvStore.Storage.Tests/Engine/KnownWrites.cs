@@ -97,7 +97,10 @@ internal sealed class KnownWrites(ulong seed, int keys)
         _versions.Values.SelectMany(versions => versions).Where(v => v.Revision > after && v.Revision <= through)
             .Select(v => (v.Revision, v.Sub)).Order();
 
-    /// <summary>Checks that the range holds exactly the known writes at each revision that it examines.</summary>
+    /// <summary>
+    /// Checks that the range matches the known writes at its compaction revision, at its newest revision, and halfway
+    /// between them. Also checks the records of its history.
+    /// </summary>
     public void Check(RangeStore range)
     {
         var (newest, compacted) = (range.Revision.Value, range.CompactRevision.Value);
@@ -113,7 +116,8 @@ internal sealed class KnownWrites(ulong seed, int keys)
         (of.Key, of.Version.Value!, of.Version.Create, of.Version.Revision, of.Version.Number);
 
     /// <summary>
-    /// Reports the first difference. Assert.Equal compares tuples by reflection, which is too slow for thousands.
+    /// Asserts that two sequences are equal, and reports the first difference. Assert.Equal compares tuples by
+    /// reflection, which is too slow for thousands of elements.
     /// </summary>
     public static void AssertSame<T>(IEnumerable<T> expected, IEnumerable<T> actual)
     {

@@ -7,8 +7,8 @@ using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Tests records that are too large for a log page and are stored in pieces. Here, a page holds one piece and a file
-/// holds sixteen.
+/// Tests records that are too large for a log page and are stored in pieces. In these tests, a log page holds one piece
+/// and a log file holds sixteen pieces.
 /// </summary>
 public sealed class LargeRecordTests
 {

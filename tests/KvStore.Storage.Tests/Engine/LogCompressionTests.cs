@@ -7,7 +7,7 @@ using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The compression of FASTER's log files, which have 1 MiB here.</summary>
+/// <summary>Tests the compression of FASTER's log files. In these tests, each file is 1 MiB.</summary>
 public sealed class LogCompressionTests : IDisposable
 {
     /// <summary>The keys fill two files and a part of the third.</summary>
@@ -252,8 +252,8 @@ public sealed class LogCompressionTests : IDisposable
         using var records = _twins.Factory.Open(Store);
         records.ScanRecovered(static (in _, in _) => { });
         records.CompleteRecovery();
-        // The reclaim step reads the whole file once before its first callback, so the file is corrupted after that
-        // read.
+        // Corrupt the file in the first callback. The reclaim step reads the whole file once before that callback, so
+        // only its later reads meet the corruption.
         var hasFlipped = false;
         Assert.Throws<RecordCorruptException>(() => records.Reclaim(records.LogEnd, (in _, _) =>
         {

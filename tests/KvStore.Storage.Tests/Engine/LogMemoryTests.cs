@@ -9,7 +9,8 @@ public sealed class LogMemoryTests
     private const int PageBytes = 64 << 10, RecordBytes = 1000;
 
     /// <summary>
-    /// The sizes are in pages. They cover powers of two, other sizes, the minimum, and a log that exists at startup.
+    /// Each case gives the memory setting and the expected peak memory, both in pages. The cases cover powers of two,
+    /// other sizes, and a setting below the minimum of two pages.
     /// </summary>
     [Theory, InlineData(0, 2), InlineData(2, 2), InlineData(3, 2), InlineData(4, 4), InlineData(5, 5), InlineData(11,
         11), InlineData(16, 16), InlineData(31, 31)]

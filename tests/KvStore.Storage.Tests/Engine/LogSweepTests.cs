@@ -5,7 +5,7 @@ using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>Reclaiming FASTER's log in steps. The files have 1 MiB.</summary>
+/// <summary>Tests the sweep that reclaims the space of FASTER's log in steps. Each log file is 1 MiB.</summary>
 public sealed class LogSweepTests : IDisposable
 {
     private static readonly string Value = new('v', 20_000);

@@ -5,8 +5,8 @@ using KvStore.Tests;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Compares random writes, deletes, compactions, checkpoints, reclaim steps and restarts with a naive model that keeps
-/// every version of every key.
+/// Runs random writes, deletes, compactions, checkpoints, reclaim steps and restarts, and compares the store with a
+/// naive model that keeps every version of every key.
 /// </summary>
 public sealed class ModelTests
 {

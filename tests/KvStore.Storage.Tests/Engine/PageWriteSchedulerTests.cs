@@ -52,8 +52,9 @@ public sealed class PageWriteSchedulerTests
         BlockingCollection<string> done = [];
         void Add(string page, bool mayWait = true) =>
             pages.Add(page[0], () => done.Add(page), () => done.Add($"{page} refused"), mayWait);
-        // Returns the pages written so far. Pages are written in order, so this queues a marker page for another store
-        // and waits for it. Any earlier page that is still unwritten has been held back by the scheduler.
+        // Returns the pages written since the last call. The function queues a marker page for another store and waits
+        // until the marker is written. The queue works in order, so any earlier page that is still unwritten has been
+        // held back by the scheduler.
         string Done()
         {
             other.Add(0, () => done.Add("."), () => { }, mayWait: true);

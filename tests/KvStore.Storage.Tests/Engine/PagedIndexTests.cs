@@ -10,7 +10,10 @@ using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The memory of a paged index, and what happens when its files are lost or cannot be written.</summary>
+/// <summary>
+/// Tests the memory use of a key index that is paged out to disk, and what happens when its files are lost or cannot be
+/// written.
+/// </summary>
 public sealed class PagedIndexTests
 {
     private const int Keys = 3000;
@@ -69,8 +72,9 @@ public sealed class PagedIndexTests
     }
 
     /// <summary>
-    /// Pages that earlier releases have saved are read with the current layout, filter and hash, so changing any of
-    /// these requires a new format version.
+    /// Freezes the stored format of a run, which is a sorted sequence of index pages. The current code reads the pages
+    /// that earlier releases have saved, so changing the page layout, the key filter or the key hash requires a new
+    /// format version.
     /// </summary>
     [Fact]
     public void The_bytes_of_a_run_are_frozen()
@@ -210,7 +214,8 @@ public sealed class PagedIndexTests
         for (var incarnation = 1UL; incarnation <= 8; incarnation++)
         {
             var range = store.CreateRange(new RangeIncarnation(incarnation));
-            // Every second range has too few keys for an ordinary sweep.
+            // Every second range gets only 10 keys, which would normally be too few to start a sweep that pages them
+            // out.
             for (var write = 0; write < 2 * Keys; write++) Put(range, incarnation % 2 == 0 ? write % 10 : write);
             Settle(store, range);
         }
@@ -401,7 +406,10 @@ public sealed class PagedIndexTests
         while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
     }
 
-    /// <summary>Leaves a closed store whose keys are all in pages, and returns one of its runs.</summary>
+    /// <summary>
+    /// Fills a store, moves all its keys to index pages, and closes it. Returns the file location of the first run (a
+    /// sorted sequence of index pages).
+    /// </summary>
     private static RunLocation Prepare(StoreTwins twins)
     {
         using var store = twins.Open();

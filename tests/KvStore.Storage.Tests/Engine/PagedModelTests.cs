@@ -7,8 +7,9 @@ using Model = System.Collections.Immutable.ImmutableSortedDictionary<string, KvS
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Compares a range under a tiny index budget with one sorted dictionary per revision. Sweeps are interrupted by
-/// writes, compactions, splits, copies, reclaim steps, full disks and restarts.
+/// Compares a range that has a tiny index memory budget with a model that keeps one sorted dictionary per revision. The
+/// sweeps that page keys out to disk are interrupted by writes, compactions, splits, copies, reclaim steps, full disks
+/// and restarts.
 /// </summary>
 public sealed class PagedModelTests : IDisposable
 {
@@ -163,7 +164,8 @@ public sealed class PagedModelTests : IDisposable
         EndSnapshots();
         GroupStoreTests.Checkpoint(_store, "");
         var saved = _range.Index.Paged is { Settled.Value: > 0 } paged ? paged.File : null;
-        // Compaction steps after the checkpoint must not overwrite the pages that it refers to.
+        // Compact after the checkpoint, to check that compaction does not overwrite the pages that the checkpoint
+        // refers to.
         _range.Compact(_range.Revision);
         while (!_store.CompactionBacklog.IsEmpty) _store.CompactionBacklog.FreeStep();
         _store.Dispose();
@@ -189,7 +191,10 @@ public sealed class PagedModelTests : IDisposable
             _revisions[i] = _revisions[i].RemoveRange(_revisions[i].Keys.Where(key => !kept.Contains(Bytes(key))));
     }
 
-    /// <summary>Copies the records into an unbounded range, as a merge, a move and a received snapshot do.</summary>
+    /// <summary>
+    /// Replaces the range with a copy that has a new incarnation and no key bounds. Range merges, range moves and
+    /// snapshot installs copy records in the same way.
+    /// </summary>
     private void Replace()
     {
         EndSnapshots();

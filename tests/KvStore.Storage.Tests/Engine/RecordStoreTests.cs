@@ -353,8 +353,8 @@ public sealed class RecordStoreTests
     }
 
     /// <summary>
-    /// The test recreates the state that FASTER leaves if a reclaim step advances the begin and head addresses during a
-    /// checkpoint. Such a checkpoint has the old begin address and the new head address.
+    /// If a reclaim step advances the log's begin and head addresses during a checkpoint, FASTER saves the old begin
+    /// address together with the new head address. The test recreates such a checkpoint by editing its metadata.
     /// </summary>
     [Fact]
     public void A_checkpoint_whose_head_lies_above_its_begin_leaves_nothing_of_old_pages_in_new_ones()

@@ -22,7 +22,7 @@ public sealed class SlotArenaTests
             Assert.Equal(i, arena.Allocate());
             arena[i] = new VersionSlot { Modified = (ulong)i, Depth = (uint)-i };
             places[i] = (nint)Unsafe.AsPointer(ref arena[i]);
-            // This allocation would fill any gap that the arena has left.
+            // Allocate an unrelated pinned array. If the arena has left a gap in the pinned heap, this array fills it.
             GC.KeepAlive(GC.AllocateArray<byte>(1 << 10, pinned: true));
         }
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true, compacting: true);

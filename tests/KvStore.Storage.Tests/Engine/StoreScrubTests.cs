@@ -25,8 +25,8 @@ public sealed class StoreScrubTests : IDisposable
     [InlineData(7, 0x02)] // the sealed flag
     [InlineData(9, 0x01)] // the range incarnation
     [InlineData(16, 0x04)] // the revision
-    [InlineData(32, 0x01)] // the length, slightly
-    [InlineData(34, 0x10)] // the length, beyond the page
+    [InlineData(32, 0x01)] // the length, changed by only one byte
+    [InlineData(34, 0x10)] // the length, which then extends beyond the page
     [InlineData(85, 0x01)] // the value
     public void A_flipped_bit_on_disk_is_found_while_the_record_is_served_from_memory(int offset, byte bit)
     {

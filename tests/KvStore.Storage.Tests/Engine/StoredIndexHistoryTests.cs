@@ -3,7 +3,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Random histories with writes during checkpoints and reclaim steps, and with crashes between checkpoints.
+/// Tests the stored index with random histories. They include writes during checkpoints and reclaim steps, and crashes
+/// between checkpoints.
 /// </summary>
 public sealed class StoredIndexHistoryTests
 {
@@ -65,7 +66,10 @@ public sealed class StoredIndexHistoryTests
         }
     }
 
-    /// <summary>Opens and checks the store, and returns the states that its index holds.</summary>
+    /// <summary>
+    /// Opens and checks the store. Returns one line with the range's totals, and one line per key with its revisions
+    /// and version.
+    /// </summary>
     private static List<string> Content(StoreTwins twins, KnownWrites writes)
     {
         using var store = twins.Open();

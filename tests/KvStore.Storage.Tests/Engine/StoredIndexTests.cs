@@ -4,7 +4,9 @@ using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
 namespace KvStore.Storage.Tests.Engine;
 
-/// <summary>The stored index of FASTER stores that keep two pages of 64 KiB in memory.</summary>
+/// <summary>
+/// Tests the key index that a FASTER store saves on disk. The stores here keep only two log pages of 64 KiB in memory.
+/// </summary>
 public sealed class StoredIndexTests : IDisposable
 {
     private const int PageBytes = 64 << 10, Keys = 1100, ValueBytes = 2000;
@@ -72,7 +74,8 @@ public sealed class StoredIndexTests : IDisposable
     }
 
     /// <summary>
-    /// An earlier release changes the log without updating or deleting the index files, so they become stale.
+    /// After a downgrade, an earlier release changes the log without updating or deleting the index files. The current
+    /// release must detect that those files are stale.
     /// </summary>
     [Theory, InlineData(false), InlineData(true)]
     public void An_index_that_an_earlier_release_has_left_behind_is_not_trusted(bool isCatalogRenamed)

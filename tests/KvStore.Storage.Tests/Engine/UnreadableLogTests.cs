@@ -47,7 +47,7 @@ public sealed class UnreadableLogTests
             Assert.IsType<RecordCorruptException>(GroupStoreTests.TryCheckpoint(store, "after"));
         }
 
-        // The failure must have left no durable effect.
+        // The failed checkpoint must have left no durable effect.
         twins.FailingLogReads = 0;
         using var again = twins.Open();
         Assert.Equal(new string('x', ValueBytes), GroupStoreTests.Get(Assert.Single(again.Ranges), "key1"));

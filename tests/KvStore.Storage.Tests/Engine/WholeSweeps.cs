@@ -5,8 +5,8 @@ namespace KvStore.Storage.Tests.Engine;
 internal static class WholeSweeps
 {
     /// <summary>
-    /// Completes the active sweep and runs another, as far as the last checkpoint allows. Returns false if no step was
-    /// possible.
+    /// Finishes the active log sweep, if there is one, and then runs one whole sweep. Stops early if the sweep is
+    /// blocked, for example because it needs a newer checkpoint. Returns false if no step was possible.
     /// </summary>
     public static bool Reclaim(this GroupStore store)
     {

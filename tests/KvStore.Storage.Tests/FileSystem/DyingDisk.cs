@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Storage.Tests.FileSystem;
 
 /// <summary>
-/// An ext4 file system in a sparse image on a tmpfs that is too small for it. Writes succeed, but writeback fails. It
-/// requires root.
+/// An ext4 file system whose writes succeed but whose writeback fails, because its sparse image is on a tmpfs that is
+/// too small to hold it. Mounting the image requires root.
 /// </summary>
 internal sealed class DyingDisk : IDisposable
 {
@@ -48,7 +48,7 @@ internal sealed class DyingDisk : IDisposable
         return "";
     }
 
-    /// <summary>Runs a program, and returns an empty string if it succeeds.</summary>
+    /// <summary>Runs a program. Returns an empty string if it succeeds, and its error message otherwise.</summary>
     internal static string Run(string program, params string[] arguments)
     {
         try

@@ -65,7 +65,8 @@ public sealed class FileSystemTests : IDisposable
     public void No_zeros_are_written_ahead_during_a_bulk_load()
     {
         using IFile file = Make("platform").Open(_root + "/a", FileOpen.CreateNew);
-        // If zeros were written ahead of this write, they would use up the rest of the preallocated space.
+        // The first write is large, as in a bulk load, so the file must not write zeros ahead of it. Such zeros would
+        // use up the rest of the preallocated space, and HasFreshSpace would be false below.
         file.Allocate(384 << 10);
         file.WriteAt(new byte[256 << 10], 0);
         int at = 256 << 10;

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace KvStore.Storage.Tests.FileSystem;
 
 /// <summary>
-/// Inspects the page cache without reading the file. Even a non-blocking read starts disk I/O, and would succeed if its
-/// thread were preempted until the page had arrived.
+/// Checks whether a page is in the operating system's page cache, without reading the file. A non-blocking read would
+/// be an unreliable check: it starts disk I/O, and succeeds if its thread is preempted until the page arrives.
 /// </summary>
 internal static partial class PageCache
 {

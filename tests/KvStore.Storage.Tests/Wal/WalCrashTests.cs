@@ -290,8 +290,8 @@ public sealed class WalCrashTests
     }
 
     /// <summary>
-    /// The workload has three interleaved groups, votes, overwrites, marks, a removed group, more groups than vote
-    /// slots, and several rounds of segment recycling.
+    /// Returns batches that interleave three groups and include votes, overwritten entries, log resets, compactions and
+    /// a group removal. They also use more groups than the vote file has slots, and recycle the segments several times.
     /// </summary>
     private static WalBatch[] Workload()
     {

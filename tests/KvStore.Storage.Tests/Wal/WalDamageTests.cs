@@ -284,7 +284,10 @@ public sealed class WalCorruptionTests
         return fileSystem;
     }
 
-    /// <summary>Adds a third batch of two blocks at block 3. It was never acknowledged, so it has no seal.</summary>
+    /// <summary>
+    /// Adds a third batch, which starts at block 3 and is two blocks long. The batch was never acknowledged, so no seal
+    /// record follows it.
+    /// </summary>
     private static void WithThird(MemoryFileSystem fileSystem)
     {
         MemoryFileSystem twin = new();

@@ -45,8 +45,9 @@ internal sealed class WalModel
                 pair.Value.Entries.Select(entry => $"{entry.Index}/{entry.Term}#{Crc32C.Of(entry.Payload.Span):x8}"))));
 
     /// <summary>
-    /// Recovery may yield the acknowledged state, with or without the batch in flight. Hard states are written first,
-    /// independently for each group. Any other result is a lost or phantom write.
+    /// Checks that recovery yielded the acknowledged state, with or without the batch in flight. A batch's hard states
+    /// (term and vote) are written before its entries, so each group may have its new hard state even if the entries
+    /// were lost. Any other result is a lost or phantom write.
     /// </summary>
     public static void CheckRecovered(WalModel acknowledged, WalModel inFlight, WalModel recovered)
     {

@@ -30,8 +30,8 @@ public sealed class WalMutationTests
         new Mutations(_disk.ReadAll(path)) { Count = 300 }.Check(
             content =>
             {
-                // Compare the result only if the vote file was mutated or the seal is intact. A segment that has lost
-                // its end looks like one whose last write was torn, so it may recover a shorter log.
+                // Compare the recovered log only if the vote file was mutated or the segment's seal record is intact. A
+                // segment without its seal looks as if its last write was torn, so recovery may return a shorter log.
                 var recovered = Recover(With(path, content), Small);
                 var seal = _disk.ReadAll(path).AsSpan(2 * Block, Block);
                 if (path == Votes || content.AsSpan().IndexOf(seal) == 2 * Block)

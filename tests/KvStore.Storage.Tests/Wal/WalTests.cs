@@ -225,7 +225,7 @@ public sealed class WalTests
                 Assert.NotNull(wal.Idle(_now));
             }
             Assert.Equal((0, 1), (quiet, Segments()));
-            // Preparing this segment's file and the next one takes many short steps.
+            // The idle WAL prepares the files of the current and the next segment, in many short steps.
             Assert.InRange(RunUntilIdle(wal), 10, 100);
             Assert.Equal((1, 2), (quiet, Segments()));
             wal.Write(Batch(Append(1, 10, 10)));

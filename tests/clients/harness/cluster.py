@@ -32,7 +32,7 @@ class Cluster:
         return [f"{self.scheme}://127.0.0.1:{port}" for port in self.ports]
 
     def open(self, method: str, path: str, body: object = None, token: str | None = None) -> HTTPResponse:
-        """Returns the unread response of the first node. It repeats a request that a busy cluster refuses."""
+        """Sends a request to the first node and returns the response unread. Retries while the cluster is busy."""
         headers = {"Connection": "close"} | ({"Authorization": f"Bearer {token}"} if token else {})
         deadline = time.monotonic() + TIME_LIMIT
         while True:
@@ -57,7 +57,8 @@ class Cluster:
         return self.send("GET", f"locks/{quote(name, safe='')}")
 
     def kvctl(self, *words: str, stdin: str = "") -> str:
-        # The secure cluster has the profile in the working directory.
+        # The plain cluster needs its endpoints. For the secure cluster, kvctl uses the profile in the working
+        # directory.
         target = ["--endpoints", ",".join(self.endpoints)] if self.scheme == "http" else []
         command = [os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *target, *words]
         directory = "../plain" if target else "."

@@ -45,7 +45,10 @@ class ClientError(Exception):
 
 
 class Driver:
-    """A process that runs clients of one flavour. `python_sdk` replaces the installed Python package."""
+    """A process that runs clients of one flavour: dotnet, typescript, blocking (Python) or asyncio (Python).
+
+    If `python_sdk` is given, the process imports the SDK from that directory instead of the installed package.
+    """
 
     def __init__(self, flavour: str, python_sdk: Path | None = None) -> None:
         self.flavour = flavour
@@ -97,7 +100,7 @@ class Call:
         return self._future.done()
 
     def finishes_within(self, seconds: float) -> bool:
-        """Raises a TimeoutError once the command hangs."""
+        """Returns whether the command finishes in time. Raises TimeoutError once it has run for TIME_LIMIT."""
         if time.monotonic() - self._started > TIME_LIMIT:
             raise TimeoutError("The command did not finish.")
         return bool(wait([self._future], seconds).done)
@@ -107,7 +110,7 @@ class Call:
 
 
 class Client:
-    """One client of an SDK. Each unknown attribute is a command that returns when it has finished."""
+    """One client of an SDK. Calling an undefined method runs the driver command of that name and waits for it."""
 
     def __init__(self, driver: Driver) -> None:
         self.driver = driver

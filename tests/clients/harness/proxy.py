@@ -11,7 +11,7 @@ from .waiting import TIME_LIMIT
 
 
 class Interception:
-    """A barrier: the node has handled a request, and the proxy holds the response until the scenario decides."""
+    """Holds back one response after the node has handled the request, until the scenario delivers or loses it."""
 
     def __init__(self, pattern: str) -> None:
         self.pattern = pattern
@@ -44,14 +44,14 @@ class _Connection:
 
 
 class Proxy:
-    """Has one port per node, and delays, drops and cuts what passes through, without TLS.
+    """A TCP proxy without TLS that listens on one port per node, and can delay or drop data and cut connections.
 
     It replaces the nodes' addresses in responses with its own, so a client that discovers nodes cannot bypass it.
     """
 
     def __init__(self, ports: list[int]) -> None:
         self._ports = ports
-        # These sockets keep the ports while nothing listens on them.
+        # These sockets reserve the proxy's ports, so that no other process takes them while a node is taken down.
         self._reservations = [socket.socket() for _ in ports]
         for reservation in self._reservations:
             reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)

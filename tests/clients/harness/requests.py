@@ -6,7 +6,7 @@ GRANT = r"^POST /v1/leases[ ?]|^POST \S+/take|^\S+Lease/Grant"
 RENEWAL = r"^POST \S+/renew|^\S+Lease/KeepAlive"
 
 JOB_START = r"^POST \S+/take|^\S+Kv/(Session|Transaction) .*/jobs/0"
-"""The request that counts an attempt of a job."""
+"""The request that increments a job's attempt count."""
 
 
 def watch_of(prefix: str) -> str:

@@ -10,7 +10,10 @@ PRIMARY_PORT, STANDBY_PORT = PLAIN.base_port + 3, PLAIN.base_port + 4
 
 
 class Sites:
-    """A primary and its standby, with one node each. Their ports are fixed, so they need `Lane.SECURE`."""
+    """A primary cluster and its standby, with one node each.
+
+    Their ports are fixed, so a scenario that uses them must run in `Lane.SECURE`, which runs one scenario at a time.
+    """
 
     def __init__(self, cleanup: ExitStack) -> None:
         self._cleanup = cleanup
@@ -27,7 +30,7 @@ class Sites:
 
     def switch_over(self) -> None:
         both = ["--primary", f"127.0.0.1:{PRIMARY_PORT}", "--endpoints", f"127.0.0.1:{STANDBY_PORT}"]
-        # The comparison waits until the standby has loaded the backup.
+        # `standby verify` waits until the standby has loaded the backup.
         self._run("standby", "verify", "backup", *both)
         self._run("standby", "switchover", "backup", *both)
 

@@ -9,11 +9,11 @@ from .proxy import Proxy
 from .waiting import TIME_LIMIT
 
 PATIENT = TIME_LIMIT / 2
-"""The timeout of clients and of their attempts, so that a busy machine causes no retries."""
+"""A long timeout for client calls and for each attempt, so that a busy machine causes no retries."""
 
 
 class Stage:
-    """Provides what one run of a scenario uses, and cleans up afterwards."""
+    """Provides the clients, proxies and unique name for one run of a scenario, and cleans them up afterwards."""
 
     def __init__(self, drivers: list[Driver], rival: Driver, cleanup: ExitStack) -> None:
         self.drivers = drivers
@@ -31,7 +31,7 @@ class Stage:
 
     @cached_property
     def rival(self) -> Client:
-        """A client of another flavour."""
+        """A second client, which uses a different SDK flavour from the client under test."""
         return self.connect(driver=self._rival)
 
     @cached_property

@@ -17,7 +17,7 @@ def wait_until(condition: Callable[[], Any]) -> Any:
 
 
 def growing(seconds: float) -> Iterator[float]:
-    """Yields ever longer TTLs or timeouts, so that a scenario can retry when a busy machine outlasts a short one.
+    """Yields 1, 3 and 9 times `seconds`, so that a scenario can retry with a longer TTL or timeout on a busy machine.
 
     The caller must leave its loop on success, because the scenario fails after the last value.
     """

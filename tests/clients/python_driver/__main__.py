@@ -48,6 +48,6 @@ for line in sys.stdin:
     if IS_BLOCKING:
         threading.Thread(target=run_blocking, args=(command,), daemon=True).start()
     else:
-        # The event loop refers to its tasks only weakly.
+        # Keep a reference to the future, because the event loop holds only weak references to its tasks.
         running.add(asyncio.run_coroutine_threadsafe(command, loop))
 os._exit(0)

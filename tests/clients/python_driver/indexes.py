@@ -15,7 +15,7 @@ def keys_of(entries: list[kvstore.Entry]) -> list[str]:
 
 
 class IndexCommands(DataCommands):
-    """Adds the commands for indexes. A filter has the members of a query in the HTTP API."""
+    """Adds the commands for indexes. A filter argument has the same fields as an index query in the HTTP API."""
 
     async def create_index(self, prefix: str, name: str, fields: list[Any], unique: bool) -> Any:
         definition = [kvstore.IndexField(**field) for field in fields]

@@ -13,7 +13,7 @@ from harness.waiting import growing, wait_until
 
 
 def held(call: Call) -> Any:
-    """Returns what a command has acquired, or None if a busy machine has let its lease expire first."""
+    """Returns the lease, lock or job that a call acquired, or None if its lease expired first on a busy machine."""
     try:
         return call.result()
     except ClientError as error:
@@ -32,7 +32,7 @@ def everything_that_is_held_is_renewed_many_times(stage: Stage) -> None:
     for ttl in growing(3):
         names = {command: f"{stage.name}-{command}-{ttl}" for command in ["lease", "lock", "campaign", "take"]}
         kv.enqueue(names["take"], "job")
-        # The renewals must start again after the client's last lease has been released.
+        # Acquire and release a lease first, to check that the client restarts its renewals after holding no lease.
         kv.lease("previous")
         kv.release("previous")
         lease, *locks = [held(call) for call in [kv.start(command, name, ttl=ttl) for command, name in names.items()]]
@@ -128,7 +128,7 @@ def a_paused_worker_has_lost_its_job_and_cannot_complete_it(stage: Stage) -> Non
     kv.driver.process.send_signal(signal.SIGSTOP)
     wait_until_free(job["lock"])
     assert stage.rival.take(queue)["attempt"] > job["attempt"]
-    # This command is the first thing that the process does after the pause.
+    # Queue this command while the process is stopped, so that it runs as soon as the process resumes.
     lost = kv.start("lost", queue)
     kv.driver.process.send_signal(signal.SIGCONT)
     assert lost.result()

@@ -12,7 +12,7 @@ from harness.waiting import wait_until
 
 
 def change_range(*words: str) -> None:
-    """Repeats a split or a move, which the cluster aborts while a replica is slow or catching up."""
+    """Retries a range split or move until it succeeds. The cluster aborts both while a replica is slow or behind."""
 
     def has_succeeded() -> bool:
         try:

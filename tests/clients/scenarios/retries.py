@@ -123,7 +123,7 @@ def a_write_without_a_response_has_an_unknown_outcome(stage: Stage) -> None:
         write = stage.proxy.intercept(write_of(f"{stage.name}/{timeout}"))
         call = kv.start("increment", f"{stage.name}/{timeout}")
         is_held = holds_response(write, call)
-        # The later attempts are refused, which must not hide that the first one was sent.
+        # Refuse all retries. The client must still report an unknown outcome, because its first attempt was sent.
         stage.proxy.take_down()
         write.lose()
         if is_held:

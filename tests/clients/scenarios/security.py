@@ -62,7 +62,8 @@ def calls_and_watches_use_the_newest_token_of_a_file(stage: Stage) -> None:
         clients = [connect_with(stage, f"TokenFile={file}", driver) for driver in stage.drivers]
         assert [kv.get(key) for kv in clients] == [None] * len(clients)
         file.write_text(stranger)
-        # A client may use a file's earlier token for one second. The .NET SDK's open stream of gets keeps it longer.
+        # Wait out the second for which a client may cache the file's previous token. The check below does not use a
+        # get, because the .NET SDK's open stream for gets keeps the previous token for longer.
         time.sleep(1.1)
         assert {error_of(kv.list_indexes, key).code for kv in clients} == {"UNAUTHENTICATED"}
         file.write_text(issuer.sign("app", expiry := time.time() + 3))

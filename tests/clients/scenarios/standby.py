@@ -52,7 +52,8 @@ def a_write_is_not_repeated(stage: Stage, driver: Driver, proxy: Proxy, key: str
 def a_transaction_runs_again(stage: Stage, driver: Driver, proxy: Proxy, key: str) -> Steps:
     """Checks that a transaction restarts when the standby is promoted between its reads.
 
-    Neither cluster has the two keys, so the standby would accept the revisions that were read from the primary.
+    The two keys exist on neither the primary nor the standby. The standby's conflict check would therefore accept the
+    revisions read from the primary, and cannot be what causes the restart.
     """
     kv, keys = stage.connect(proxy.endpoints, driver), [key, f"{key}/second"]
     kv.get(key)

@@ -44,8 +44,8 @@ def a_watch_leaves_a_frozen_node_for_another(stage: Stage) -> None:
     stage.proxy.freeze(before[-1])
     stage.rival.put(key, "value")
     assert kv.next_change(key)[2] == "value"
-    # The next watch request must not go to the frozen node. There may be no such request: if the freeze interrupted a
-    # move to a nearer node, the watch stays on its previous node.
+    # The next watch request must not go to the frozen node. There may be no such request: if the client was moving the
+    # watch to a nearer node when that node froze, the watch stays on its previous node.
     assert stage.proxy.nodes_of(watch_of(key))[len(before) :][:1] != before[-1:]
 
 
