@@ -9,7 +9,9 @@ public sealed record SimulationOptions
     /// <summary>Comma-separated names of workloads, or null to let the seed select them.</summary>
     public string? Workload { get; init; }
 
-    /// <summary>The numbers of the planned faults to omit, as shrinking prints them.</summary>
+    /// <summary>
+    /// The numbers of the planned faults to omit. Shrinking a failed run to its necessary faults prints these numbers.
+    /// </summary>
     public IReadOnlySet<int> WithoutFaults { get; init; } = new HashSet<int>();
 
     /// <summary>The names of the only kinds of faults to plan. If it is empty, the seed selects the kinds.</summary>
@@ -45,13 +47,16 @@ public sealed record SimulationOptions
     /// <summary>The nodes have a tiny index budget, so that they compact early and page nearly all keys.</summary>
     public bool PagesIndex { get; init; }
 
-    /// <summary>The nodes encrypt their files, change their keys at most starts, and rewrite their files.</summary>
+    /// <summary>
+    /// Whether the nodes encrypt their files. Most starts of a node then rotate its encryption key, and its files are
+    /// re-encrypted.
+    /// </summary>
     public bool Encrypts { get; init; }
 
     /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
     public bool Upgrades { get; init; }
 
-    /// <summary>Most calls go to another node first, which forwards them in peer frames.</summary>
+    /// <summary>Whether most client calls go to a node that must forward them over the peer network.</summary>
     public bool Forwards { get; init; }
 
     /// <summary>Receives the readable trace, unless it is null.</summary>

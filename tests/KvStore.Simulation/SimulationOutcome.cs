@@ -41,15 +41,15 @@ public sealed record SimulationOutcome
     public required int Faults { get; init; }
 
     /// <summary>
-    /// The number of planned faults, injected or not. <see cref="SimulationOptions.WithoutFaults"/> takes numbers below
-    /// it.
+    /// The number of planned faults, injected or not. The fault numbers in
+    /// <see cref="SimulationOptions.WithoutFaults"/> range from 0 to this count minus one.
     /// </summary>
     public required int FaultsPlanned { get; init; }
 
     /// <summary>The hash of all events. It is the same for every run of a seed with the same options.</summary>
     public required ulong TraceHash { get; init; }
 
-    /// <summary>The hash after each simulated second.</summary>
+    /// <summary>The value of the trace hash after each simulated second.</summary>
     public required IReadOnlyList<ulong> TraceSeconds { get; init; }
 
     public override string ToString() =>

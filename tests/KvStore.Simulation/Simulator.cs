@@ -25,7 +25,8 @@ public static class Simulator
     }
 
     /// <summary>
-    /// Every eighth seed runs the small simulation of one group under all kinds of membership changes.
+    /// Whether to run <c>MembershipRun</c>, the small simulation of membership changes in one group, instead of a whole
+    /// cluster. With the default options, every eighth seed does so.
     /// </summary>
     private static bool IsMembership(ulong seed, SimulationOptions options) =>
         options.Workload is null

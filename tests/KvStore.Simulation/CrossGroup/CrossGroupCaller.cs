@@ -16,8 +16,8 @@ using KeysAndValues = System.Collections.Generic.SortedDictionary<string, string
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// The calls of one client in a run across groups. Every write and read is also given to the checks of the run. A null
-/// result means that the call was refused or not answered in time.
+/// Sends the calls of one client in a cross-group workload, and records each write and read for the run's checks. A
+/// method returns null if its call was refused or not answered in time.
 /// </summary>
 internal sealed class CrossGroupCaller(SimulatedClient client)
 {
@@ -106,7 +106,9 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         return rows;
     }
 
-    /// <summary>Takes a snapshot and scans each interval, which must lie within one range, at its revision.</summary>
+    /// <summary>
+    /// Takes a snapshot, and scans each interval at the snapshot's revision. Each interval must lie within one range.
+    /// </summary>
     public async Task<KeysAndValues?> ReadSnapshotAsync(IReadOnlyList<KeyInterval> intervals)
     {
         var called = client.Time;
@@ -143,8 +145,8 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
     }
 
     /// <summary>
-    /// Waits until the leader grants this client the next turn to update the first key. The turn expires unless a
-    /// commit refers to it.
+    /// Waits in the leader's queue for a hot key, which is the first of <paramref name="keys"/>, until this client is
+    /// granted its turn to update that key. The turn expires unless a commit refers to it.
     /// </summary>
     public async Task<HotKeyAccessGrant?> TakeTurnAsync(IReadOnlyList<string> keys)
     {
@@ -167,7 +169,8 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
             if (status is not (CommandStatus.Fenced or CommandStatus.LeaseNotFound or CommandStatus.ResourceExhausted))
                 Run.Findings.Report("answers",
                     $"{command} was answered with {status}: {outcome.Result.DescribeRefusal()}");
-            // A refusal for a full session table leaves it unknown whether an earlier attempt was applied.
+            // ResourceExhausted means that the session table is full. The outcome is then unknown, because an earlier
+            // attempt may have been applied.
             outcome = new(status == CommandStatus.ResourceExhausted ? WriteKnowledge.Unknown : WriteKnowledge.Failed,
                 outcome.Result);
         }

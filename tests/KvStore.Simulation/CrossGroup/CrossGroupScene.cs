@@ -65,8 +65,8 @@ internal sealed class CrossGroupScene
     }
 
     /// <summary>
-    /// Describes the remaining prepared parts and commit records. Key locks need no separate check, because each
-    /// belongs to a prepared part.
+    /// Describes each replica that still has commit records or prepared parts (a group's share of a two-phase commit).
+    /// Key locks need no separate check, because each lock belongs to a prepared part.
     /// </summary>
     private IEnumerable<string> Leftovers() =>
         from node in _run.Cluster.Up

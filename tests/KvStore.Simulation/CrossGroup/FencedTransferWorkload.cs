@@ -5,8 +5,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Transfers without compares, protected only by a lock and its fencing token. Some holders commit just when their
-/// lease expires, and some release the lock while their transaction is still in flight.
+/// Runs bank transfers that have no compares and are protected only by a lock and its fencing token. Some lock holders
+/// commit just when their lease expires, and some release the lock while their transaction is in flight.
 /// </summary>
 internal sealed class FencedTransferWorkload(SimulationRun run, string name) : TeamWorkload<Bank>(run, name)
 {

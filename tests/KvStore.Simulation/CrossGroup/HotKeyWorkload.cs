@@ -9,10 +9,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Each team of clients increments counters in three hot keys, two of which share a range. A transaction adds one to
-/// two of the keys. It does so either without reading them, or by reading them while it holds a turn or a reservation,
-/// as the SDK does. Every counter must be linearizable. Every transaction includes the first key, so that key must
-/// always equal the sum of the other two.
+/// Each team of clients increments three contended counters, two of which share a range. A transaction increments the
+/// first counter and one of the other two, so the first must always equal the sum of the others. Some transactions
+/// increment without reading. The rest read the counters first, as the SDK does, while holding a reservation or a turn
+/// in the leader's queue for the key. Every counter must be linearizable.
 /// </summary>
 internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkload<CounterCheck[]>(run, name)
 {

@@ -5,8 +5,9 @@ namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
 /// Checks that a read, a snapshot or the start of a watch includes every write to its keys that was acknowledged before
-/// the call. <see cref="FreshnessCheck"/> cannot verify this across groups, because a transaction reports the revision
-/// of only one range. This check finds the other revisions in the stored history, at the end of the run.
+/// the call. <see cref="FreshnessCheck"/> cannot verify this across groups, because a transaction reports its revision
+/// in only one range. At the end of the run, this check looks up the revisions in the other ranges in the committed
+/// history.
 /// </summary>
 internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, AtomicWritesCheck writes)
 {

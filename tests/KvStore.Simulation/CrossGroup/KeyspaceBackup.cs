@@ -12,7 +12,9 @@ internal sealed class KeyspaceBackup(SimulationRun run)
 
     public IEnumerable<RangeBackup.Change> Changes => _ranges.SelectMany(range => range.Changes);
 
-    /// <summary>Places a retention hold on each range. The backup contains only the writes after that point.</summary>
+    /// <summary>
+    /// Starts the backup by placing a retention hold on each range. Earlier writes are not backed up.
+    /// </summary>
     public Task StartAsync()
     {
         run.NewestMap();
@@ -21,14 +23,14 @@ internal sealed class KeyspaceBackup(SimulationRun run)
         return CatchUpAsync();
     }
 
-    /// <summary>Starts a task for each range, which saves its writes until the faults are over.</summary>
+    /// <summary>Starts one task per range. Each task saves its range's new writes until fault injection ends.</summary>
     public IEnumerable<Task> Follow() => _ranges.Select(FollowAsync);
 
     public Task CatchUpAsync() => Task.WhenAll(_ranges.Select(AdvanceAsync));
 
     /// <summary>
-    /// Simulates a point-in-time restore of the selected keys for each second in which one of them changed, and calls
-    /// <paramref name="audit"/> with each restored state.
+    /// Simulates point-in-time restores of the keys that <paramref name="selects"/> accepts, and calls
+    /// <paramref name="audit"/> with each restored state. Every second in which such a key changed is restored.
     /// </summary>
     public void RestoreEverySecond(Func<string, bool> selects, Action<string, SortedDictionary<string, string>> audit)
     {

@@ -7,8 +7,9 @@ using LoggedTransaction = KvStore.StateMachine.Protos.Commands.Transaction;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Transactions append to lists in different ranges and read others, mixed with snapshots, plain gets, and plain puts
-/// that start a list again. The dependency graph of the history must have no cycle, counting real-time order.
+/// Runs transactions that read lists in different ranges and append to some of them, mixed with snapshots, plain gets,
+/// and plain puts that reset a list. The dependency graph of the history, including its real-time edges, must have no
+/// cycle.
 /// </summary>
 internal sealed class ListAppendWorkload(SimulationRun run, string name) : TeamWorkload<string[]>(run, name)
 {
@@ -53,7 +54,8 @@ internal sealed class ListAppendWorkload(SimulationRun run, string name) : TeamW
 
     private async Task<ReadAnswer?> GetAsync(CrossGroupCaller caller, string key)
     {
-        // The checker would treat a call at the instant of the previous answer as concurrent with that operation.
+        // Let the clock advance first. If this get began at the same instant as the previous operation ended, the
+        // checker would treat the two operations as concurrent.
         await Run.Cluster.DelayAsync(TimeSpan.FromMicroseconds(1));
         var operation = Operation.Get(caller.Client.HistoryNumber, key, caller.Client.Time);
         if (await caller.GetAsync(key) is not { } read) return null;

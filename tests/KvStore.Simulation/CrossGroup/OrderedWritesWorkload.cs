@@ -5,8 +5,8 @@ using KvStore.Simulation.Running;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// One client of each team puts and deletes unrelated keys with plain writes, one after the other. The others take
-/// snapshots, each of which must equal a state that existed during the call.
+/// One client of each team puts and deletes unrelated keys with sequential plain writes. The team's other clients take
+/// snapshots, and each snapshot must equal a state that existed at some time during its call.
 /// </summary>
 internal sealed class OrderedWritesWorkload(SimulationRun run, string name)
     : TeamWorkload<OrderedWritesWorkload.Writer>(run, name)
@@ -35,8 +35,8 @@ internal sealed class OrderedWritesWorkload(SimulationRun run, string name)
             [.. Steps.RangeLetters.Select(letter => KeyInterval.Under($"{letter}-{label}/"))];
 
         /// <summary>
-        /// The expected payload of each key: first the initial state, then the state after each write that has been
-        /// started.
+        /// The expected states of the keys, each as a map from key to payload. The first entry is the empty initial
+        /// state, and one entry is added for each write that starts.
         /// </summary>
         public List<ImmutableSortedDictionary<string, string>> States { get; } =
             [ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal)];

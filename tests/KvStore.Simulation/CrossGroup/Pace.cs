@@ -18,8 +18,8 @@ internal sealed class Pace(VirtualCluster cluster, FaultPlan plan)
     private readonly Queue<MonotonicTime> _beforeFaults = new();
 
     /// <summary>
-    /// Schedules a moment of joint activity shortly before each planned fault. The times in the fault plan are relative
-    /// to this call.
+    /// Schedules all clients to act together shortly before each planned fault. The times in the fault plan are
+    /// relative to this call.
     /// </summary>
     public void Start()
     {

@@ -6,13 +6,16 @@ namespace KvStore.Simulation.CrossGroup;
 /// <summary>
 /// Detects phantoms. A table spans a range boundary and, once filled, must always have two or three rows. Each client
 /// scans the table, and inserts or deletes a row on condition that the intervals on both sides of the boundary are
-/// unchanged. If that condition misses an insert or a deletion, the row count leaves its limits.
+/// unchanged. If the server overlooks a concurrent insert or deletion, the table gets too many or too few rows.
 /// </summary>
 internal sealed class PhantomWorkload(SimulationRun run, string name) : TeamWorkload<PhantomWorkload.Table>(run, name)
 {
     private const int RowsMin = 2, RowsMax = 3;
 
-    /// <summary>The intervals that meet at the initial range boundaries. No other workload has keys in them.</summary>
+    /// <summary>
+    /// Pairs of key intervals, with one pair for each initial range boundary. The two intervals of a pair meet at that
+    /// boundary. No other workload has keys in them.
+    /// </summary>
     private static readonly KeyInterval[][] Adjacent =
     [
         [new("f~", "g"), new("g", "g!")], [new("m~", "n"), new("n", "n!")], [new("s~", "t"), new("t", "t!")],

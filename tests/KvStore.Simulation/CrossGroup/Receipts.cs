@@ -6,8 +6,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// A few keys that transactions overwrite with a lease, with a TTL or permanently, so that keys expire while they are
-/// locked. A permanent value must never expire, and every other value must expire eventually.
+/// Supplies extra puts ("receipts") for transfer transactions. The puts overwrite a few keys with a lease, with a TTL
+/// or permanently, so that some keys expire while a transaction has locked them. A permanent value must never expire,
+/// and every other value must expire eventually.
 /// </summary>
 internal sealed class Receipts(SimulationRun run, string workload)
 {
@@ -29,7 +30,8 @@ internal sealed class Receipts(SimulationRun run, string workload)
         var operation = Steps.Put(key, kind < 3 ? Inherited : Expiring);
         if (kind < 3)
         {
-            // KeepLease requires the key to exist, so the key must not expire between Prepare and Finish.
+            // A put with KeepLease requires an existing key. This case tests that a key cannot expire between the
+            // Prepare and Finish steps of the commit.
             operation.Put.KeepLease = true;
             return new() { Transaction = new() { Compares = { Steps.Exists(key) }, Success = { operation } } };
         }
@@ -61,7 +63,8 @@ internal sealed class Receipts(SimulationRun run, string workload)
     }
 
     /// <summary>
-    /// Clients use a lease for slightly longer than its TTL, so that it expires during some transactions.
+    /// Returns the lease that the clients share, and replaces it only after 1.2 times its TTL. The lease therefore
+    /// expires during some transactions.
     /// </summary>
     private async Task<LeaseId> LeaseAsync(SimulatedClient client)
     {

@@ -5,8 +5,8 @@ namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
 /// Runs bank transfers under a continuous backup and skewed wall clocks. At the end, every recovery point is restored
-/// and must have the exact total. All writes of a transaction must have one timestamp, which is not earlier than those
-/// of the values that it read or replaced.
+/// and must have the correct total balance. All writes of a transaction must have the same timestamp, and no value that
+/// the transaction read or replaced may have a later timestamp.
 /// </summary>
 internal sealed class RestoreWorkload(SimulationRun run, string name) : TransferWorkload(run, name)
 {

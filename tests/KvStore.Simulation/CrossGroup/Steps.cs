@@ -7,7 +7,7 @@ namespace KvStore.Simulation.CrossGroup;
 /// <summary>Builds the compares and operations of transactions.</summary>
 internal static class Steps
 {
-    /// <summary>One letter from each initial range of the default keyspace.</summary>
+    /// <summary>One key prefix in each initial range of the default keyspace.</summary>
     public static IReadOnlyList<string> RangeLetters { get; } = ["c", "k", "q", "w"];
 
     /// <summary>

@@ -5,10 +5,10 @@ using KvStore.Simulation.Workloads;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// A workload across groups. Its clients form teams of four with separate keys, so that more clients give more commits
-/// at the same level of contention.
+/// The base class of cross-group workloads. Clients form teams of four, and each team has its own keys, so that adding
+/// clients increases the number of commits but not the contention.
 /// </summary>
-/// <typeparam name="TTeam">The keys and the knowledge that a team shares.</typeparam>
+/// <typeparam name="TTeam">The state that a team's clients share: their keys and what they know about them.</typeparam>
 internal abstract class TeamWorkload<TTeam>(SimulationRun run, string name) : IWorkload
 {
     private const int TeamSize = 4;
@@ -44,7 +44,7 @@ internal abstract class TeamWorkload<TTeam>(SimulationRun run, string name) : IW
     {
     }
 
-    /// <param name="label">A text for the team's keys that no other team uses.</param>
+    /// <param name="label">A name that is unique to the team, for use in its keys.</param>
     protected abstract TTeam NewTeam(string label);
 
     /// <param name="member">The client's position in its team, from 0.</param>

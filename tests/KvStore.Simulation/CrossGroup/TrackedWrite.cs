@@ -1,12 +1,12 @@
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>A transaction or a plain put, and what its client learned about it.</summary>
-/// <param name="Id">Every value that it puts ends with this number (see <see cref="ValueTag"/>).</param>
+/// <param name="Id">The write's id, which is appended to each value (see <see cref="ValueTag"/>).</param>
 internal sealed record TrackedWrite(long Id)
 {
     /// <summary>
-    /// The sets of keys that this write may have put, each in key order. An empty set means that the write may have had
-    /// no effect. Only one set remains once the client knows the outcome.
+    /// The possible outcomes of this write, each as the sorted list of keys that it puts. An empty list stands for an
+    /// outcome without any effect. Only one list remains once the client knows the outcome.
     /// </summary>
     public required List<List<string>> Possible { get; set; }
 
@@ -15,7 +15,7 @@ internal sealed record TrackedWrite(long Id)
     /// </summary>
     public List<(string Key, string? Value)> Replaced { get; } = [];
 
-    /// <summary>The ids of the writes whose values the gets of this transaction returned.</summary>
+    /// <summary>The ids of the writes that this transaction has read from.</summary>
     public List<long> ReadFrom { get; } = [];
 
     public long AcknowledgedAt { get; set; } = long.MaxValue;

@@ -6,8 +6,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
-/// Transfers between accounts of different ranges, while snapshots and read-only transactions verify the total. Some
-/// transfers also write a key with a lease or a TTL, and some reserve their accounts after a conflict.
+/// Transfers money between accounts in different ranges, while snapshots and read-only transactions verify the total.
+/// Some transfers also write a key with a lease or a TTL, and some reserve their accounts after a conflict.
 /// </summary>
 internal class TransferWorkload(SimulationRun run, string name) : TeamWorkload<Bank>(run, name)
 {
@@ -63,7 +63,7 @@ internal class TransferWorkload(SimulationRun run, string name) : TeamWorkload<B
                 random.Chance(50) ? Steps.Holds(account, read.Value) : Steps.Unchanged(account, read.Revision));
             transaction.Success.Add(Bank.Add(account, read.Value, change));
         }
-        // This get makes the transfer depend on a write in a range where it may write nothing itself.
+        // Sometimes also read a random account, so that the transfer depends on a range that it may not write to.
         if (random.Chance(15)) transaction.Success.Insert(0, Steps.Get(bank.PickAccount(random)));
         if (random.Chance(15)) transaction.Success.Add(await _receipts.NextAsync(caller, bank.Label));
         return await caller.TransactAsync(transaction);

@@ -12,7 +12,9 @@ internal sealed class WriteSkewWorkload(SimulationRun run, string name)
 {
     internal sealed class Contest(string label)
     {
-        /// <summary>The current round, which is the first one in which no client has seen a claim yet.</summary>
+        /// <summary>
+        /// The current round. It advances as soon as a client sees that a key has been claimed in it.
+        /// </summary>
         public int Round { get; set; }
 
         public List<KeyInterval> Spans(int round) =>

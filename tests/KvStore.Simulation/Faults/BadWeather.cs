@@ -3,8 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// For a while, the whole network may lose, duplicate, reorder and delay frames, and deliver very old ones. Each effect
-/// is selected at random. Client requests are lost too.
+/// Makes the whole network unreliable for a while. Frames may be lost, duplicated, reordered, delayed or delivered very
+/// late, and client requests may be lost. Each of these effects is enabled at random.
 /// </summary>
 internal sealed class BadWeather : IFault
 {

@@ -3,8 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Makes a node's clock run fast or slow. While all clocks stay within the drift bound, any two differ by no more than
-/// the leader lease tolerates.
+/// Makes a node's clock run fast or slow. In runs that use lease reads, the drift is limited so that the rates of any
+/// two clocks differ by no more than the leader lease tolerates.
 /// </summary>
 internal sealed class ClockDrift : IFault
 {

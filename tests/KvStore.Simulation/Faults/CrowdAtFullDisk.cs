@@ -7,14 +7,14 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// A leader's disk fills up while many writes wait for space in the log. Each of them must be answered.
+/// Fills a leader's disk while many writes wait for space in the log. Every write must get a response.
 /// </summary>
 internal sealed class CrowdAtFullDisk : IFault
 {
     private const int Writers = 48;
     /// <summary>
-    /// The bounds of the free space that the fault leaves. That space is less than the reserve below which the node
-    /// refuses writes, but enough for the writes in flight.
+    /// The minimum and maximum free space that the fault leaves, in bytes. The free space is below the disk reserve, so
+    /// the node refuses new writes, but it is enough for the writes in flight.
     /// </summary>
     private const long RoomMin = 256 << 10, RoomMax = 1000 << 10;
     private static readonly TimeSpan Rush = TimeSpan.FromMilliseconds(12), WriteTime = TimeSpan.FromSeconds(1);

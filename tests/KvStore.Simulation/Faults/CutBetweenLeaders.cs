@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Two nodes that lead data groups cannot reach each other. Both keep their quorums, so calls between these groups fail
-/// without an election that would end the outage.
+/// Cuts the link between two nodes that lead data groups. Both leaders keep their quorums, so calls between their
+/// groups fail and no election ends the outage.
 /// </summary>
 internal sealed class CutBetweenLeaders : IFault
 {

@@ -5,9 +5,10 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Flips a bit on the disk of a stopped node, either in the vote record or in a WAL batch that is followed by later
-/// batches. The node can start with one intact copy of the vote. With a corrupt WAL or two corrupt copies, the node
-/// must refuse to start, and stays down for the rest of the run. At most one node per run is corrupted.
+/// Kills a node and flips bits on its disk: in one or both copies of the vote record, or in a WAL batch that is
+/// followed by later batches. The node can start if one copy of the vote is intact. If the WAL or both copies are
+/// corrupt, the node must refuse to start, and it stays down for the rest of the run. At most one node per run is lost
+/// in this way.
 /// </summary>
 internal sealed class CorruptFile : IFault
 {

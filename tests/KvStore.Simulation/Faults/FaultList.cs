@@ -28,8 +28,8 @@ internal static class FaultList
     public static IReadOnlyList<IFault> InPages { get; } = [new FlippedIndexPage()];
 
     /// <summary>
-    /// The faults that can be selected by name. The fault "no-space" uses up a disk's whole reserve at once, and occurs
-    /// only when it is selected.
+    /// The faults that can be selected by name. They include "no-space", which uses up a disk's whole reserve at once,
+    /// and "memory". These two occur only when they are selected by name.
     /// </summary>
     public static IEnumerable<IFault> Nameable =>
     [

@@ -3,8 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// The schedule of faults, which is derived from the seed before the run. Each seed selects its own kinds (swarm
-/// testing), so that faults which mask each other also occur alone.
+/// The schedule of faults, which is derived from the seed before the run. Each seed enables only some kinds of faults
+/// (swarm testing), so that a fault also occurs without the other faults that would mask it.
 /// </summary>
 internal sealed class FaultPlan
 {

@@ -23,7 +23,8 @@ internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSp
     public VirtualNode AnyNode() => random.Pick(run.Cluster.Nodes);
 
     /// <summary>
-    /// Picks a running node, which leads a group in half of the cases. Returns null if no node is running.
+    /// Picks a running node, or returns null if there is none. Half of the time, it prefers the leader of a random
+    /// group.
     /// </summary>
     public VirtualNode? RunningNode()
     {
@@ -43,7 +44,8 @@ internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSp
     }
 
     /// <summary>
-    /// Whether another node may be stopped now. A minority may always be down, and occasionally more.
+    /// Whether a fault may stop another node now. The answer is always yes if a majority would keep running, and
+    /// occasionally yes otherwise.
     /// </summary>
     public bool MayTakeDown()
     {

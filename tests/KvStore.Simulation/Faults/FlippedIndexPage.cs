@@ -4,8 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Bits flip in the index pages of a running node. Its reads may fail and its replicas may stop, but no answer may be
-/// wrong. The node counts as lost from then on.
+/// Flips bits in the index pages of a running node. The node's reads may fail and its replicas may stop, but it must
+/// never give a wrong answer. The run treats the node as permanently lost from then on.
 /// </summary>
 internal sealed class FlippedIndexPage : IFault
 {

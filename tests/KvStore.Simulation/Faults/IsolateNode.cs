@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.Faults;
 
-/// <summary>One node, the leader of a group in half the cases, is cut off from all others.</summary>
+/// <summary>Cuts one node off from all other nodes. Half of the time, the fault prefers a group's leader.</summary>
 internal sealed class IsolateNode : IFault
 {
     public string Name => "isolate";

@@ -5,9 +5,9 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Stops a node gracefully and restarts it, optionally with bit flips in its files. After a graceful stop, every flip
-/// must be detected: it is repaired, or the node or the replica refuses to serve. At most one node per run is
-/// corrupted, and it counts as lost from then on.
+/// Stops a node gracefully and restarts it, optionally after flipping bits in its files. After a graceful stop, the
+/// node must detect every flipped bit: either it repairs the file, or the node or the affected replica refuses to
+/// serve. At most one node per run is corrupted, and the run treats that node as permanently lost.
 /// </summary>
 internal sealed class OrderlyStop(bool flipsBits) : IFault
 {

@@ -3,7 +3,8 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Splits the nodes into two partitions. With a bridge, one node reaches both, so that two majorities overlap in it.
+/// Splits the nodes into two partitions. With <c>hasBridge</c>, one node can still reach both partitions, so that each
+/// partition may form a majority with that node.
 /// </summary>
 internal sealed class Partition(bool hasBridge) : IFault
 {

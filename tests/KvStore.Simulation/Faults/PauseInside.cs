@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Pauses the process within a worker iteration, before one of its next clock readings, disk operations or sends. The
-/// pause can fall between the two checks of a lease read.
+/// Pauses a node's process in the middle of a worker iteration, just before it reads the clock, accesses the disk or
+/// sends a frame. The pause can fall between the two checks that a lease read makes.
 /// </summary>
 internal sealed class PauseInside : IFault
 {

@@ -2,7 +2,10 @@ using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Faults;
 
-/// <summary>Most frames arrive a second time, so the steps of a finished commit are repeated out of order.</summary>
+/// <summary>
+/// Delivers most network frames twice, so that nodes receive the messages of a finished cross-group commit again and
+/// out of order.
+/// </summary>
 internal sealed class RepeatedFrames : IFault
 {
     public string Name => "repeated-frames";

@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// One link delays all frames by up to 300 ms, and occasionally so long that a response arrives after its request was
-/// retried.
+/// Delays all frames on one link, usually by up to 300 ms. Sometimes the delay is up to 800 ms, so that a response
+/// arrives after its request was retried.
 /// </summary>
 internal sealed class SlowLink : IFault
 {

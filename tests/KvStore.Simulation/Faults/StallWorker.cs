@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// One thread of a node does not run: the WAL writer (a stalled disk), apply, the replica loop, or the background
-/// worker.
+/// Stalls one thread of a node: the WAL writer (which simulates a stalled disk), the apply worker, the replica loop or
+/// the background worker.
 /// </summary>
 internal sealed class StallWorker : IFault
 {

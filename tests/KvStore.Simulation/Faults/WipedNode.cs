@@ -36,7 +36,10 @@ internal sealed class WipedNode : IFault
         return FaultScene.Over;
     }
 
-    /// <summary>Whether a node accepts another node's handshake. Returns null if the handshake made it stop.</summary>
+    /// <summary>
+    /// Whether <paramref name="node"/> accepts a handshake from <paramref name="other"/>. Returns null if
+    /// <paramref name="node"/> stops while it handles the handshake.
+    /// </summary>
     private static bool? Welcomes(VirtualNode node, VirtualNode other, NodeIdentity identity)
     {
         try

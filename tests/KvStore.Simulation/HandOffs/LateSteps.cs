@@ -9,8 +9,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// Simulates a leader that resumes with an outdated cluster map after a stall. It proposes the steps of a hand-off that
-/// has already finished, and the creation of a range that has already left its group.
+/// Simulates a leader that resumes with an outdated cluster map after a stall. Such a leader proposes the steps of a
+/// hand-off (a range split, move or merge) that has already finished. It also proposes to create a range that has
+/// already moved to another group.
 /// </summary>
 internal sealed class LateSteps(SimulationRun run)
 {

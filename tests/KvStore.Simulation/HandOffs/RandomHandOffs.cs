@@ -12,8 +12,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
-/// Splits, moves and merges ranges for as long as there are faults. A hand-off takes only milliseconds, so one also
-/// begins just before each planned fault, which then hits it at a random step.
+/// Starts random hand-offs (range splits, moves and merges) while faults are injected. A hand-off takes only
+/// milliseconds, so an extra hand-off starts just before each planned fault, to be interrupted at a random step.
 /// </summary>
 internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
 {
@@ -24,8 +24,9 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     private static readonly TimeSpan LeadMax = TimeSpan.FromMilliseconds(40), AnswerTime = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The split keys, none of which divides an interval that a workload scans or watches. The letters f, m and s are
-    /// omitted because some faults write just after the start of a range, where the phantom workload has its rows.
+    /// The keys at which ranges may be split. No key divides an interval that a workload scans or watches. The letters
+    /// f, m and s are omitted because some faults write a key just after the start of a range. In a range that starts
+    /// at one of these letters, that key would lie among the rows of <c>PhantomWorkload</c>.
     /// </summary>
     private readonly List<string> _cuts =
     [
@@ -48,8 +49,8 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     }
 
     /// <summary>
-    /// Waits until every hand-off has finished, in the cluster map and in both of its groups, as it must in a healed
-    /// cluster.
+    /// Waits until every hand-off has finished in the cluster map, in its source group and in its target group. A
+    /// healed cluster must reach this state.
     /// </summary>
     public void WaitUntilEnded()
     {

@@ -10,8 +10,8 @@ namespace KvStore.Simulation.HandOffs;
 
 /// <summary>
 /// Checks that every key has one owner at all times. No two open ranges may contain the same key, and every key must be
-/// in some range, open or closed. The check takes each group's ranges from the replica that has applied the most
-/// entries, and runs after every worker iteration.
+/// in some range, even if that range is closed for a hand-off. The check runs after every worker iteration, and takes
+/// each group's ranges from the replica that has applied the most entries.
 /// </summary>
 internal sealed class SingleOwnerCheck(Findings findings)
 {
@@ -28,8 +28,8 @@ internal sealed class SingleOwnerCheck(Findings findings)
     private sealed record GroupState(LogIndex Applied, OwnedRanges Owned, bool IsInHandOff);
 
     /// <summary>
-    /// Records the ranges that the replica owns, and returns them if they differ from those last recorded for its
-    /// group.
+    /// Records the ranges that the replica owns, unless its group was already observed at the same or a later log
+    /// index. Returns the ranges if they have changed, and otherwise null.
     /// </summary>
     public OwnedRanges? Observe(GroupReplica replica)
     {
@@ -56,7 +56,8 @@ internal sealed class SingleOwnerCheck(Findings findings)
             if (lower.Contains(upper.Start.Span))
                 findings.Report(Name, $"\"{StartOf(upper)}\" is served by range {lower.Id} in group {lower.Group} and "
                     + $"by range {upper.Id} in group {upper.Group}");
-        // A gap begins at the empty key or at the end of a range.
+        // Look for a key that no range contains. It is enough to test the empty key and the end of each range, because
+        // a gap can begin only there.
         var orphan = ranges.Select(range => range.Descriptor.End.ToArray()).Append([])
             .FirstOrDefault(key => !ranges.Any(range => range.Descriptor.Contains(key)));
         if (orphan is null) _wasComplete = true;

@@ -18,7 +18,8 @@ internal sealed class IndexWorkload(SimulationRun run) : IWorkload
     private const long RaceNanoseconds = 1_000_000_000;
 
     /// <summary>
-    /// The tables of the workload. The first is a single colocation unit, and the second can be split.
+    /// The tables of the workload, each of which is a set of records under one prefix. The first table is a single
+    /// colocation unit and so stays in one range. The second table can be split across ranges.
     /// </summary>
     private readonly IndexedTable[] _tables =
         [new(run.Findings, "d-team/", ModelIndex.All), new(run.Findings, "n-user-", ModelIndex.All)];
@@ -49,7 +50,7 @@ internal sealed class IndexWorkload(SimulationRun run) : IWorkload
 
     public async Task ReadAllAsync(SimulatedClient client)
     {
-        // An upgrade is abandoned if a corrupt node stays down.
+        // The cluster may still lack index support, because its upgrade is abandoned if a corrupt node stays down.
         if (!run.NewestMap().Supports(ClusterFeature.Indexes)) return;
         await Task.WhenAll(AllTables.Select(table => new TableOwner(NewClient(), table).AuditAsync()));
         if (await new TableReader(client, _claims).ReadRecordsAsync() is not { } claims) return;

@@ -25,8 +25,8 @@ internal sealed class IndexedTable(Findings findings, string prefix, params IRea
     public bool HasNames { get; set; }
 
     /// <summary>
-    /// Whether the pair of records that swap their unique names exists, because a write of the pair has been
-    /// acknowledged.
+    /// Whether the two records that <c>TableWriter</c> uses to swap unique names are known to exist. It is set when the
+    /// first swap is acknowledged.
     /// </summary>
     public bool HasPair { get; set; }
 

@@ -10,7 +10,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Simulation.Indexes;
 
-/// <summary>Converts between the model of indexes and the node's types.</summary>
+/// <summary>Converts between the types of the test's reference model of indexes and the node's own types.</summary>
 internal static class NodeModel
 {
     public static IndexDefinition On(this ModelIndex index, string prefix) => new()
@@ -40,8 +40,8 @@ internal static class NodeModel
         new(record.Key.ToStringUtf8(), record.Value.ToStringUtf8());
 
     /// <summary>
-    /// Picks a split key among the entries of an index. One candidate separates the two unique names that
-    /// <see cref="TableWriter"/> swaps.
+    /// Picks a key at which to split the entries of an index. For the unique index on names, the key sometimes
+    /// separates the two names that <see cref="TableWriter"/> swaps.
     /// </summary>
     public static ByteString PickCut(IndexDefinition index, VirtualRandom random)
     {

@@ -15,7 +15,8 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
     private readonly TableReader _reader = new(client, table);
 
     /// <summary>
-    /// Builds the index of names first. The other indexes are then built and dropped again and again.
+    /// Performs one step on one index. Until the unique index on names is ready, each step advances its build. Later
+    /// steps build and then verify or drop a random index, but never drop the index on names.
     /// </summary>
     public async Task StepAsync()
     {

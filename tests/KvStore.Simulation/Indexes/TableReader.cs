@@ -54,9 +54,9 @@ internal sealed class TableReader(SimulatedClient client, IndexedTable table)
     }
 
     /// <summary>
-    /// Runs a query and a count as a transaction would. It then commits a read of all records, guarded only by the
-    /// conditions that those calls returned. If the conditions hold, the query results must match the records that were
-    /// read, so an undetected phantom shows up as a mismatch.
+    /// Tests the conflict detection of queries in transactions. It runs a query, a count or both, and then commits a
+    /// read of all records, guarded only by the conditions that those calls returned. If the conditions hold, the
+    /// results must match the records that were read, so an undetected phantom shows up as a mismatch.
     /// </summary>
     /// <returns>Whether the results could be compared.</returns>
     public async Task<bool> ReadInTransactionAsync(ModelQuery query)

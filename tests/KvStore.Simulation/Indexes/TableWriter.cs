@@ -13,7 +13,7 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
 {
     public const int Records = 6;
 
-    /// <summary>The keys that start with this letter are written only with a lease or a TTL.</summary>
+    /// <summary>The prefix, within the table, of the keys that are always written with a lease or a TTL.</summary>
     public const string Expiring = "t";
 
     private static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(1);
@@ -61,7 +61,10 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
 
     public Task DeleteAsync(string key) => SendAsync(key, null, new() { Delete = new() { Key = Steps.Bytes(key) } });
 
-    /// <returns>Whether the put was applied, or null if that is unknown or another fault has refused it.</returns>
+    /// <returns>
+    /// True if the put was applied, false if an index refused it, and null if the outcome is unknown or the put failed
+    /// for another reason.
+    /// </returns>
     public Task<bool?> PutNameAsync(string key, string name)
     {
         var stamp = table.NewStamp();

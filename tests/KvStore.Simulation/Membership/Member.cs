@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Simulation.Membership;
 
 /// <summary>
-/// One replica: the product's Raft core and WAL in a minimal host. The host sends messages at once, writes to the disk
-/// later and in order, and then sends the messages that depend on those writes. Its state machine is a hash of the
-/// applied entries.
+/// One replica in the membership simulation: the product's Raft core and WAL in a minimal host. The host sends most
+/// messages at once, but holds back a message that depends on a disk write until that write has completed. Disk writes
+/// are delayed and run in order. The state machine is a hash of the applied entries.
 /// </summary>
 internal sealed class Member
 {

@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.Membership;
 
 /// <summary>
-/// The state of the membership simulation at a log index, which is a hash of all applied entries. Snapshots carry it
-/// too.
+/// The state of one replica of the membership simulation at a log index. The state is a hash of all applied entries.
+/// This record also serves as the snapshot that a leader sends to a follower.
 /// </summary>
 internal sealed record MemberCheckpoint(LogIndex Index, Term Term, Configuration Configuration, ulong Hash)
 {

@@ -142,7 +142,7 @@ internal sealed class MembershipRun
     }
 
     /// <summary>
-    /// Sends a proposal or a read to a random member, usually the leader, and schedules the next one.
+    /// Sends a proposal or a read to a random member, usually the leader, and schedules the next request.
     /// </summary>
     private void Work()
     {

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// Stores one generation of a <see cref="MemoryRecordStore"/>'s data in tiny log files, which the product's own code
-/// writes, compresses, reads and cleans up.
+/// Stores the data of a <see cref="MemoryRecordStore"/> in tiny log files, which the product's own code writes,
+/// compresses, reads and cleans up. An instance holds one generation, and replaces the store's file DATA-n.
 /// </summary>
 internal sealed class CompressibleDataFiles : ICompressibleLog, IDisposable
 {

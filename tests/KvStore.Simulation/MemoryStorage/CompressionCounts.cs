@@ -1,6 +1,6 @@
 namespace KvStore.Simulation.MemoryStorage;
 
-/// <summary>Counts how much the stores of a simulation have relied on compressed log files.</summary>
+/// <summary>Counts the compressed log files that the record stores of a simulation have read.</summary>
 public sealed class CompressionCounts
 {
     /// <summary>The number of compressed files that stores have read when they were opened.</summary>

@@ -6,7 +6,7 @@ namespace KvStore.Simulation.MemoryStorage;
 /// </summary>
 internal enum CrashPattern { KeepAll, LoseAll, Mixed, Torn }
 
-/// <summary>The decisions of one crash, all from its seed (SplitMix64).</summary>
+/// <summary>The seeded random generator (SplitMix64) that decides which unsynced data survives a crash.</summary>
 /// <param name="atomicBytes">A sector is torn only at multiples of this size.</param>
 internal struct CrashDice(ulong seed, int atomicBytes)
 {

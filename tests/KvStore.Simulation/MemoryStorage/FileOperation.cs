@@ -1,8 +1,8 @@
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// One call that reaches a <see cref="MemoryFileSystem"/>. <see cref="Number"/> counts the calls that change or sync
-/// something, from 1; a read carries the number of the last such call.
+/// One call to a <see cref="MemoryFileSystem"/>. Calls that change or sync something are numbered from 1 in
+/// <see cref="Number"/>. A read has the same number as the most recent such call.
 /// </summary>
 public readonly record struct FileOperation(FileOperationKind Kind, string Path, long Offset, int Length, long Number);
 

@@ -17,8 +17,8 @@ internal sealed class MemoryChunk
     /// <summary>Empty until something is written.</summary>
     private byte[] _bytes = [];
     /// <summary>
-    /// Whether <see cref="_bytes"/> is shared with a chunk on the other side of a simulated crash, and must therefore
-    /// be copied before a write.
+    /// Whether <see cref="_bytes"/> must be copied before a write. <c>Survivor</c> sets this flag, because the original
+    /// chunk and its post-crash copy share the array.
     /// </summary>
     private bool _isShared;
     /// <summary>
@@ -147,7 +147,10 @@ internal sealed class MemoryChunk
         _isShared = false;
     }
 
-    /// <summary>Zeroes a sector that is about to be partly written.</summary>
+    /// <summary>
+    /// Zeroes the sector at this offset if it counts as unwritten. This must precede a partial write, because the array
+    /// may hold arbitrary bytes there.
+    /// </summary>
     private void BecomeZeros(int offset)
     {
         if ((_written & BitOf(offset)) != 0) return;

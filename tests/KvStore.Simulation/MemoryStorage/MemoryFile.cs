@@ -7,7 +7,7 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
     FileOpen mode) : IFile
 {
     private bool _closed;
-    /// <summary>Whether space was allocated and has not been prepared yet.</summary>
+    /// <summary>Whether <c>Allocate</c> has been called since the last <c>PrepareFreshSpace</c>.</summary>
     private bool _isFresh;
 
     public string Path => path;
@@ -27,8 +27,8 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
     }
 
     /// <summary>
-    /// Prepares newly allocated space. The real implementation writes zeros and syncs them. This one simulates only the
-    /// sync, which takes time and can fail.
+    /// Prepares newly allocated space. A real file writes zeros and syncs them. This method simulates only the sync,
+    /// which takes time and can fail.
     /// </summary>
     public void PrepareFreshSpace()
     {

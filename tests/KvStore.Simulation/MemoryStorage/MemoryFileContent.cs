@@ -76,7 +76,7 @@ internal sealed class MemoryFileContent
         Put(one, bit / 8);
     }
 
-    /// <summary>Returns the content after a power cut, which is decided sector by sector.</summary>
+    /// <summary>Returns the file's content after a power cut. Each unsynced sector is kept, lost or torn.</summary>
     public MemoryFileContent Survivor(ref CrashDice dice)
     {
         MemoryFileContent survivor = new() { Length = Length, _durableLength = Length };
@@ -103,7 +103,10 @@ internal sealed class MemoryFileContent
 
     private static int PlaceOf(long offset) => (int)(offset % MemoryChunk.Bytes);
 
-    /// <summary>How many of these bytes lie in the same chunk as the first byte.</summary>
+    /// <summary>
+    /// Returns how many of the <paramref name="count"/> bytes at <paramref name="offset"/> lie in the same chunk as the
+    /// first byte.
+    /// </summary>
     private static int StepAt(long offset, long count) => (int)Math.Min(count, MemoryChunk.Bytes - PlaceOf(offset));
 
     private void Put(ReadOnlySpan<byte> data, long offset)

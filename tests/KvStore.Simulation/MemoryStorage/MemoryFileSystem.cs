@@ -4,8 +4,9 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// The simulated file system. It can crash, fail, fill up, flip bits and stall. A crash keeps, loses or tears unsynced
-/// sectors and names according to a seed. Calls are counted, so that a test can stop the machine at each one in turn.
+/// The simulated file system. It can crash, fail, fill up, flip bits and stall. In a crash, a seed decides which
+/// unsynced sectors and directory entries survive. Calls that change or sync something are numbered, so that a test can
+/// stop the machine at each of those calls in turn.
 /// </summary>
 public sealed class MemoryFileSystem : IFileSystem
 {
@@ -207,7 +208,7 @@ public sealed class MemoryFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// Returns a separate file system with the state that a power cut would leave now. This one is unaffected.
+    /// Returns a separate file system with the state that a power cut would leave now. The original is unaffected.
     /// </summary>
     public MemoryFileSystem CrashClone(ulong seed)
     {

@@ -29,7 +29,8 @@ internal sealed class MemoryNames
         path is "/" or "." or "" || (_seen.TryGetValue(path, out MemoryFileContent? content) && content is null);
 
     /// <summary>
-    /// Creates a directory and syncs its parent, so that a pending deletion of the same name cannot undo it later.
+    /// Creates a directory durably. The parent is synced first, so that a pending deletion of the same name cannot
+    /// remove the new directory later.
     /// </summary>
     public void AddDirectory(string path)
     {

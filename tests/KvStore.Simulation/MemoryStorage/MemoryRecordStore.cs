@@ -13,11 +13,11 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// An in-memory record store. A checkpoint appends the new records to the file DATA-n, and stores n, the length, a
-/// checksum and the state in MANIFEST. Bytes beyond that length belong to an unfinished checkpoint and are truncated.
-/// After reclamation, a checkpoint starts DATA-(n+1) and then deletes the old file. The stored index is the product's
-/// own, with a fixed number of records per page and one file per generation. With compression, <see
-/// cref="CompressibleDataFiles"/> replace DATA-n.
+/// An in-memory record store. A checkpoint appends the new records to the file DATA-n, where n is the generation. It
+/// then writes MANIFEST with n, the length and checksum of DATA-n, and the caller's state. Bytes beyond that length
+/// belong to an unfinished checkpoint and are truncated. After reclamation, the next checkpoint writes DATA-(n+1) and
+/// deletes the old file. The product's own <c>StoredIndex</c> indexes the records, with a fixed number of records per
+/// page and one file per generation. With compression, <see cref="CompressibleDataFiles"/> replaces DATA-n.
 /// </summary>
 internal sealed class MemoryRecordStore : IRecordStore
 {
@@ -30,7 +30,9 @@ internal sealed class MemoryRecordStore : IRecordStore
     private readonly string _directory;
     private readonly ILogger _logger;
     private readonly CompressionCounts? _compression;
-    /// <summary>The current generation. Null without compression, and before the first checkpoint.</summary>
+    /// <summary>
+    /// The log files of the current generation. Null if compression is off or no checkpoint exists yet.
+    /// </summary>
     private CompressibleDataFiles? _dataFiles;
     /// <summary>Guards the records, and prevents a checkpoint and a reclaim step from running concurrently.</summary>
     private readonly Lock _lock = new();
@@ -60,7 +62,8 @@ internal sealed class MemoryRecordStore : IRecordStore
     public byte[]? RecoveredState { get; private set; }
 
     /// <summary>
-    /// Whether sweeps begin with little garbage and wait for many checkpoints, so that crashes interrupt them.
+    /// Whether garbage collection passes (sweeps) start at a low garbage threshold and last for many checkpoints, so
+    /// that crashes interrupt them.
     /// </summary>
     public bool SweepsSlowly { get; init; }
 
@@ -153,8 +156,8 @@ internal sealed class MemoryRecordStore : IRecordStore
     }
 
     /// <summary>
-    /// Reclaims the oldest records, and moves those that are still live to the end of the log. Only every third step
-    /// can free a file.
+    /// Removes the oldest records, and moves the live records among them to the end of the log. Every third step
+    /// reports that it has emptied a file, which makes the caller request a checkpoint.
     /// </summary>
     public ReclaimStep? Reclaim(long until, IsLive isLive)
     {

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// A deterministic replacement for FASTER. Checkpointed records survive a crash of the file system, and later ones do
-/// not.
+/// Creates deterministic in-memory record stores that replace FASTER. A record survives a crash of the file system only
+/// if a checkpoint includes it.
 /// </summary>
 public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget? index = null) : IRecordStoreFactory
 {

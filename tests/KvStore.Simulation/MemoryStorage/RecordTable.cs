@@ -5,8 +5,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
-/// Records by id and in insertion order. It is a hash table over a list, so that each record allocates only its bytes.
-/// It is not thread-safe.
+/// Holds records for access by id or in insertion order. The hash chains run through a single list of slots, so that a
+/// record needs no allocation besides its bytes. This class is not thread-safe.
 /// </summary>
 internal sealed class RecordTable
 {
@@ -23,7 +23,7 @@ internal sealed class RecordTable
     {
         public RecordId Id;
         public byte[] Record;
-        /// <summary>The previous slot in the chain, or 0 for none.</summary>
+        /// <summary>The number of the next older slot in the same hash chain, or 0 at the end of the chain.</summary>
         public int Next;
     }
 

@@ -2,7 +2,10 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Simulation.MemoryStorage;
 
-/// <summary>A budget under which a few dozen keys fill several partitions, and only a few pages are cached.</summary>
+/// <summary>
+/// Creates a memory budget for the key index that is so small that a few dozen keys fill several partitions, and only a
+/// few pages are cached.
+/// </summary>
 public static class TinyIndexBudget
 {
     /// <summary>The size of an index page. Keys that are longer than a quarter of a page stay in memory.</summary>

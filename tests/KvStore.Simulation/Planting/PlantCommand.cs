@@ -9,7 +9,10 @@ internal static class PlantCommand
 {
     private static readonly TimeSpan LimitDefault = TimeSpan.FromMinutes(2);
 
-    /// <summary>The bugs that the simulator finds. The metamorphic test looks for the others.</summary>
+    /// <summary>
+    /// The planted bugs that the simulator must find. The rest need the metamorphic test or a fault run on real
+    /// processes.
+    /// </summary>
     public static IReadOnlyList<PlantedBug> Simulated =>
         [.. Plants.All.Where(bug => !bug.IsMetamorphic && !bug.NeedsProcesses)];
 

@@ -3,10 +3,10 @@ using System.Globalization;
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// Verifies that each planted bug is detected in the simulation scenario ("world") and at the seed that pins.txt lists
-/// for it. A change to the product or the simulator can change what a seed does, so other seeds of that scenario are
-/// tried before a bug counts as missed. The scenario "none" marks a bug that no search has found. A line may end with
-/// the number of simulated seconds that its seed needs to detect the bug.
+/// Verifies that each planted bug is detected by its pin, which is the simulation scenario ("world") and seed that
+/// pins.txt lists for the bug. A change to the product or the simulator can change what a seed does, so other seeds of
+/// that scenario are tried before a bug counts as missed. The scenario "none" marks a bug that no search has found. A
+/// line of pins.txt may end with the number of simulated seconds that its seed needs to detect the bug.
 /// </summary>
 internal static class PlantPins
 {
@@ -14,14 +14,15 @@ internal static class PlantPins
     private const int OtherSeeds = 100;
 
     /// <summary>
-    /// Whether each recorded seed is also run without its bug, and must then pass. This doubles the cost, and the other
-    /// simulations would already reveal a check that raises false alarms.
+    /// Whether each seed in pins.txt is also run without its bug, and must then pass. Only full-size test runs do this,
+    /// because it doubles the cost and the other simulations would already reveal a check that raises false alarms.
     /// </summary>
     public static bool ConfirmsKnownSeeds => Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
 
     /// <summary>
-    /// Runs the pinned seeds. The verification passes if every pinned bug is detected, every bug has a line in
-    /// pins.txt, and each new seed passes without its bug.
+    /// Runs the pinned seeds. The verification passes if every bug has a line in pins.txt and every pinned bug is
+    /// detected. If a bug is detected only by a seed other than the pinned seed, that seed must also pass without the
+    /// bug.
     /// </summary>
     public static SimulationVerdict Verify(TextWriter output)
     {
@@ -64,8 +65,8 @@ internal static class PlantPins
             .Select(seed => PlantSearch.Find(bug, world, seed)).FirstOrDefault(finding => finding is not null);
 
     /// <summary>
-    /// Runs the seeds without any planted bug, and returns how many of them fail. Such a seed does not prove that its
-    /// bug is detected.
+    /// Runs the seeds without any planted bug, and returns how many of them fail. A seed that fails without its bug
+    /// does not prove that the checks detect the bug.
     /// </summary>
     private static int FailWithoutBug(IEnumerable<(string World, int Seed)> pins, TextWriter output)
     {

@@ -5,8 +5,8 @@ namespace KvStore.Simulation.Planting;
 /// </summary>
 /// <param name="Number">Its position in <see cref="Plants.All"/>.</param>
 /// <param name="Name">Its name on the command line.</param>
-/// <param name="Row">The number of its kind.</param>
-/// <param name="Workload">The only workload to search, if the usual ones do not reveal the bug.</param>
+/// <param name="Row">The number of the bug's category, as shown in the first column of the report.</param>
+/// <param name="Workload">The only workload to search, if the default search does not reveal the bug.</param>
 public sealed record PlantedBug(int Number, string Name, int Row, string? Workload, string What)
 {
     /// <summary>Whether the metamorphic test finds this bug. The simulator then does not look for it.</summary>

@@ -1,9 +1,9 @@
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// The planted bugs that are active in this process. In a normal build, the list of bugs is empty.
-/// tests/KvStore.Planting makes a copy of the sources that contains the bugs, in which this class lists them and is
-/// part of the product.
+/// Tracks which planted bugs are active in this process. In a normal build, the list of bugs is empty. The tool in
+/// tests/KvStore.Planting copies the sources and inserts the bugs. In that copy, this class is part of the product and
+/// lists the bugs.
 /// </summary>
 public static class Plants
 {
@@ -25,7 +25,7 @@ public static class Plants
         foreach (var bug in bugs) InForce[bug.Number] = true;
     }
 
-    /// <exception cref="ArgumentException">A name is not known; the message lists those that are.</exception>
+    /// <exception cref="ArgumentException">A name is unknown. The message lists the valid names.</exception>
     public static IReadOnlyList<PlantedBug> Parse(string names) =>
         [.. names.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Find)];
 

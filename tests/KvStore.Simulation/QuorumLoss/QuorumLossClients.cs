@@ -15,9 +15,9 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Simulation.QuorumLoss;
 
 /// <summary>
-/// Clients that check the guarantees that must hold even when committed writes are lost. Fencing tokens increase, and
-/// no older token is accepted. No key outlives its lease, or reappears after an intact group that owns the lease has
-/// expired it. The keys of live leases are kept.
+/// Clients that check the guarantees that must hold even when committed writes are lost. Fencing tokens must increase,
+/// and a write with an outdated token must be refused. The keys of a live lease must be kept, and the keys of an
+/// expired lease must be deleted. If the group that owns the lease is intact, a deleted key must never reappear.
 /// </summary>
 internal sealed class QuorumLossClients(VirtualCluster cluster, Findings findings)
 {
@@ -40,7 +40,10 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
 
     private GroupId Home => _map.Resolve(KeyspaceId.System, LockKeys.KeyOf("lock"))!.Group;
 
-    /// <summary>Attaches a key in every group to a long lease of every group, before anything can be lost.</summary>
+    /// <summary>
+    /// Grants a long lease in each group, and attaches one key from every group to each lease. This runs before any
+    /// node is lost.
+    /// </summary>
     public async Task PrepareAsync(ClusterMap map, IReadOnlyList<GroupId> corrupt)
     {
         (_map, _corrupt) = (map, corrupt);
@@ -75,7 +78,10 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
                 findings.Report(LockCheck.Had, $"lock-{number} cannot be acquired", SimulationVerdict.Stuck);
     }
 
-    /// <summary>Writes with current and with earlier tokens. Each lock is used in one group at a time.</summary>
+    /// <summary>
+    /// Repeatedly acquires one lock, and writes with its current and earlier fencing tokens. Each token is used in only
+    /// one group.
+    /// </summary>
     private async Task UseLockAsync(int number)
     {
         var check = new LockCheck($"lock-{number}", findings);

@@ -93,8 +93,8 @@ internal sealed class QuorumLossRun : IDisposable
     }
 
     /// <summary>
-    /// Picks one replica of a data group to fall behind, and its other two to be lost. Every group keeps at least one
-    /// replica.
+    /// Picks a data group, and chooses one of its nodes to fall behind and the other two to be lost. Sometimes a third
+    /// node is lost too, provided that every group keeps at least one replica.
     /// </summary>
     private (NodeId Behind, List<NodeId> Lost) PickVictims(ClusterMap map)
     {

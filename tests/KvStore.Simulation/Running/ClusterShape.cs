@@ -32,7 +32,10 @@ internal sealed record ClusterShape
         };
     }
 
-    /// <summary>The same cluster with frequent checkpoints, in which writes soon become garbage.</summary>
+    /// <summary>
+    /// Returns this shape with frequent checkpoints and only three seconds of history, so that old values soon become
+    /// garbage.
+    /// </summary>
     public ClusterShape ForReclamation() => this with
     {
         Configure = options =>
@@ -56,7 +59,7 @@ internal sealed record ClusterShape
         var session = random.Chance(20) ? TimeSpan.FromSeconds(5 + random.Next(30)) : TimeSpan.FromMinutes(10);
         var history = random.Chance(50) ? TimeSpan.FromSeconds(5 + random.Next(60)) : TimeSpan.FromHours(1);
         var segment = 64 << (10 + random.Next(2));
-        // The retained log is shorter than what a follower misses in a brief outage, which causes many snapshots.
+        // Half of the seeds retain less log than a follower misses in a brief outage, which causes many snapshots.
         if (random.Chance(50)) lag = random.Between(2 << 10, 16 << 10);
         // With the smallest WAL, writes constantly have to wait for checkpoints.
         var segments = seed % 16 == 0 ? 3L : 10L;

@@ -3,7 +3,10 @@ using KvStore.Storage.Encryption;
 
 namespace KvStore.Simulation.Running;
 
-/// <summary>Rewrites a node's outdated files in small steps, between which the node works and faults occur.</summary>
+/// <summary>
+/// Re-encrypts a node's files after its encryption key has changed. The rewrite runs in small steps, so that the node's
+/// normal work and faults can occur in between.
+/// </summary>
 internal sealed class KeyRewrites(SimulationRun run, VirtualNode node)
 {
     private const int PieceBytes = 16 << 10;

@@ -24,12 +24,15 @@ internal sealed class Machines(SimulationRun run)
 
     public VirtualNode? UnderRepair { get; private set; }
 
-    /// <summary>The node whose removal was requested most recently. It is never chosen for a repair.</summary>
+    /// <summary>The node whose removal was requested most recently. <c>TryBeginRepair</c> refuses this node.</summary>
     public VirtualNode? Leaving { get; set; }
 
     public void MarkCorrupt(VirtualNode node) => _corrupt.Add(node.Id);
 
-    /// <summary>Permits one corrupt node per run, so that committed data has intact copies elsewhere.</summary>
+    /// <summary>
+    /// Whether a fault may corrupt this node's files. Only one node per run may be corrupted, so that committed data
+    /// has intact copies elsewhere.
+    /// </summary>
     public bool MayCorrupt(VirtualNode node) =>
         IsCorrupt(node) || (_corrupt.Count == 0 && UnderRepair is null && HaveCopiesToSpare);
 
@@ -56,7 +59,7 @@ internal sealed class Machines(SimulationRun run)
     public void CutPower(VirtualNode node)
     {
         node.Crash();
-        // The machine's clock counts from its boot.
+        // Reset the monotonic clock to a random value, because it counts from the machine's boot.
         node.Clock.StartFrom(new MonotonicTime(run.Cluster.Random.Between(1_000_000_000, 100_000_000_000)));
     }
 

@@ -45,8 +45,9 @@ internal sealed class Operator(SimulationRun run)
     }
 
     /// <summary>
-    /// Raises the cluster version, from a random time in the first third of the faults. An upgrade needs every node, so
-    /// it is abandoned after the faults if a node with corrupted files stays down. Otherwise it must complete.
+    /// Raises the cluster version, starting at a random time in the first third of the fault phase. The upgrade must
+    /// complete, unless a node has corrupted files. An upgrade needs every node, so in that case it is abandoned when
+    /// the fault phase ends.
     /// </summary>
     public async Task UpgradeAsync()
     {
@@ -58,7 +59,8 @@ internal sealed class Operator(SimulationRun run)
     }
 
     /// <summary>
-    /// Joins as the server does: the empty directory receives a node identity, and then the node starts.
+    /// Joins a node to the cluster as the server does: the node's empty data directory first receives a node identity,
+    /// and then the node starts.
     /// </summary>
     public async Task JoinAsync(VirtualNode node, Func<ByteString, ChangeClusterMap> askWith)
     {

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// The liveness phase after the faults. A healed majority must elect leaders, commit and converge. All other nodes then
-/// restart and must catch up.
+/// The liveness phase that follows the faults. First, only a majority of the nodes is healed, and it must elect
+/// leaders, commit and converge. Then the other nodes are restarted and reconnected, and must catch up.
 /// </summary>
 internal sealed class Recovery(SimulationRun run)
 {
@@ -82,7 +82,8 @@ internal sealed class Recovery(SimulationRun run)
     {
         WaitUntilReady(nodes);
         if (run.IsHalted) return;
-        // A replica on a corrupt node stays in its group forever unless another node can take it.
+        // Wait for replica moves only if they can finish. Without spare nodes, a replica on a corrupt node stays in its
+        // group forever.
         if (nodes.Count == run.Cluster.Nodes.Count || run.Shape.HasSpareNodes)
             Wait(() => nodes.All(HasSettled), DescribeMembers);
         foreach (var range in run.Cluster.Map.Ranges.Where(range => !range.Keyspace.IsIndex).ToList()) Commit(range);

@@ -7,7 +7,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// Makes a node lose its disk or one replica, during any moves. Each loss must be repaired before the next one occurs.
+/// Repeatedly makes a node lose its disk or one replica, even while replicas are moving. Each loss must be repaired
+/// before the next loss occurs.
 /// </summary>
 internal sealed class Repairs(SimulationRun run)
 {
@@ -63,7 +64,10 @@ internal sealed class Repairs(SimulationRun run)
             new() { ReplaceNode = new ReplaceNode { NodeId = node.Id.Value, Incarnation = incarnation } };
     }
 
-    /// <summary>Reseeds a replica on request, or by making its store unreadable.</summary>
+    /// <summary>
+    /// Makes the cluster rebuild one of the node's replicas, either by requesting a reseed or by corrupting the
+    /// replica's store.
+    /// </summary>
     private async Task ReseedAsync(VirtualNode node)
     {
         if (node.Node.Status().Replicas.ToList() is not { Count: > 0 } held) return;

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// Requests replica moves throughout the faults, in addition to the automatic ones, in clusters with spare nodes. Every
-/// move must finish after the faults.
+/// Requests random replica moves while faults are injected, in addition to the moves that the cluster makes by itself.
+/// It runs only in clusters with spare nodes. Every move must finish after the faults.
 /// </summary>
 internal sealed class ReplicaMoves(SimulationRun run)
 {
@@ -58,7 +58,7 @@ internal sealed class ReplicaMoves(SimulationRun run)
             < 76 => new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = node.Id.Value,
                 State = (uint)NodeState.Draining } },
             < 88 => new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = node.Id.Value } },
-            // The meta group keeps three voters, because a fault may destroy one permanently.
+            // Always pick three voters for the meta group, because a fault may destroy one voter permanently.
             < 94 => new ChangeClusterMap { PickVoters = new PickVoters { Voters = { meta.Replicas.Select(
                 replica => replica.Id.Value).OrderBy(_ => _random.Next()).Take(3) } } },
             _ => new ChangeClusterMap { TakeMoveBack = TakeBack(map) },

@@ -14,8 +14,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Simulation.Running;
 
 /// <summary>
-/// Runs one seed: the first start, clients under faults (safety), progress of a healed majority (liveness), the final
-/// reads, and the checks that need the whole history.
+/// Runs one seed in phases: it bootstraps the cluster, runs clients under faults (safety), requires a healed majority
+/// to make progress (liveness), reads the final state, and runs the checks that need the whole history.
 /// </summary>
 internal sealed class SimulationRun : IDisposable
 {
@@ -227,7 +227,7 @@ internal sealed class SimulationRun : IDisposable
         IsOver = true;
     }
 
-    /// <summary>Monitors a client's task, which fails only through a bug in the simulator.</summary>
+    /// <summary>Awaits a client's task and reports any exception, which indicates a bug in the simulator.</summary>
     private async void Watch(Task client)
     {
         _clientsRunning++;

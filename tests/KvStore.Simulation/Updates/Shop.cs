@@ -4,11 +4,12 @@ using KvStore.Simulation.Checks;
 namespace KvStore.Simulation.Updates;
 
 /// <summary>
-/// The keys of a shop, and their invariants. A sale lowers the stock and stores its id under one sequence number per
-/// item. It also updates a key that holds the highest sale id, and a JSON document that holds the latest sale id.
+/// The keys and invariants of a simulated shop. A sale lowers the stock, takes one sequence number per item from a
+/// counter, and stores the sale's id in a numbered key for each item. It also updates a key that holds the highest sale
+/// id, and a JSON document that holds the latest sale id.
 /// </summary>
 /// <param name="stockPrefix">The prefix of the stock and of the total supply.</param>
-/// <param name="counterPrefix">The prefix of the sequence's counter, the highest id and the document.</param>
+/// <param name="counterPrefix">The prefix of the sequence counter, the highest sale id and the JSON document.</param>
 /// <param name="itemPrefix">The prefix of the numbered keys.</param>
 internal sealed class Shop(Findings findings, string stockPrefix, string counterPrefix, string itemPrefix)
 {

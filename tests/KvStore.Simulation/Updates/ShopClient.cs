@@ -19,7 +19,7 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
     /// </summary>
     public async Task SellAsync()
     {
-        // A sale of 10 items reveals a stock that is compared as text, because "9" sorts after "10".
+        // Some sales have 10 items, to detect a server that compares the stock as text, where "9" sorts after "10".
         var sale = shop.BeginSale(client.Random.Pick([1, 1, 2, 3, 10]));
         var (id, decrement) = (Shop.Text(sale.Id), new BoundedIncrement { Delta = -sale.Items });
         var items = new NumberedPut
@@ -63,7 +63,10 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
         },
     }, current => current + Delivery > StockMax);
 
-    /// <summary>Sells one item as a client of an earlier release would, and restocks if there is none.</summary>
+    /// <summary>
+    /// Sells one item by compare-and-swap, as a client without atomic updates would. It also restocks the shop if the
+    /// stock is zero.
+    /// </summary>
     public async Task SellByCompareAndSwapAsync()
     {
         if (await _caller.ReadAtomicallyAsync([.. shop.FixedKeys.Select(KeyInterval.Of)]) is not { } state) return;
@@ -105,7 +108,9 @@ internal sealed class ShopClient(SimulatedClient client, Shop shop)
 
     /// <summary>Returns null unless the transaction is known to have run its success branch.</summary>
     /// <param name="transaction">A transaction whose first key is the stock.</param>
-    /// <param name="isOutOfBounds">Whether a stock justifies a refusal.</param>
+    /// <param name="isOutOfBounds">
+    /// Given the current stock, returns whether the server was right to refuse the update as out of bounds.
+    /// </param>
     /// <param name="sale">The sale to mark as failed if the transaction certainly had no effect.</param>
     private async Task<TransactionResponse?> CommitAsync(Transaction transaction, Func<long, bool> isOutOfBounds,
         Sale? sale = null)

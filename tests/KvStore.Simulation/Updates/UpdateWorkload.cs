@@ -15,8 +15,8 @@ namespace KvStore.Simulation.Updates;
 internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 {
     /// <summary>
-    /// The keys of the first shop lie in one range. In the other two shops, the sequence counter is in a range before
-    /// or after that of the numbered items.
+    /// The shops, which differ in where their keys lie. All keys of the first shop lie in one range. The second shop
+    /// has its sequence counter in an earlier range than its numbered keys, and the third shop in a later range.
     /// </summary>
     private readonly Shop[] _shops =
     [

@@ -6,8 +6,9 @@ using KvStore.Simulation.Running;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Transactions append unique elements to lists in one colocation unit if these are unchanged, and read other lists.
-/// Each value contains its whole history, so that the checker can name any anomaly.
+/// Clients read the lists of one colocation unit. They then append unique elements in a transaction that requires the
+/// appended lists to be unchanged and may read other lists. Each list contains its whole history, so that the checker
+/// can name any anomaly.
 /// </summary>
 internal sealed class AppendWorkload(SimulationRun run) : IWorkload
 {

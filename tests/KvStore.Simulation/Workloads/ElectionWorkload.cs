@@ -44,8 +44,8 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
     }
 
     /// <summary>
-    /// Wins every election, whatever happened to earlier leaders and waiters. Every node must report the win, a
-    /// proclamation and the resignation.
+    /// Campaigns in every election and must win, whatever happened to earlier leaders and waiting candidates. The
+    /// client then proclaims a value and resigns. Every node must report all three events to its observer.
     /// </summary>
     public async Task ReadAllAsync(SimulatedClient client)
     {
@@ -205,7 +205,7 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
         run.Count(Asked);
     }
 
-    /// <summary>Observes at one node, and queries other nodes meanwhile.</summary>
+    /// <summary>Observes an election at one node, and meanwhile asks random nodes for the current leader.</summary>
     private async Task ObserveAsync(SimulatedClient client, ElectionCheck check)
     {
         var caller = new ElectionCaller(client);

@@ -15,13 +15,16 @@ namespace KvStore.Simulation.Workloads;
 
 /// <summary>
 /// Clients change the users, alarms, leases and keys of the keyspace "etcd" with the commands of the etcd API. No
-/// acknowledged change of the users and no raised alarm may be lost, every lease must expire although new leaders
-/// extend it, and a key that a transaction deletes and puts must start again at version 1.
+/// acknowledged user change or raised alarm may be lost. Every lease must expire, even though each new leader extends
+/// it. If one transaction deletes a key and puts it again, the key must restart at version 1.
 /// </summary>
 internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
 {
     private const string Keyspace = "etcd";
-    /// <summary>Alarms of members up to this id are never disarmed, so no late request can undo them.</summary>
+    /// <summary>
+    /// The highest member id whose alarm is never disarmed. No delayed request can clear the alarms of these members,
+    /// so the check can require them to stay raised.
+    /// </summary>
     private const int LastingAlarms = 16;
 
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(1), ExpiryTime = TimeSpan.FromSeconds(30);

@@ -16,9 +16,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Each client repeatedly creates a keyspace under its own name, writes to it, compacts it and drops it. A new keyspace
-/// must start above the revisions of the old one, a compacted revision must stay unreadable, and no group may serve or
-/// keep a range of a dropped keyspace.
+/// Each client repeatedly creates a keyspace with the same name, writes to it, compacts it and drops it. A recreated
+/// keyspace must start above the revisions of its predecessor. A compacted revision must stay unreadable, and no group
+/// may serve or keep a range of a dropped keyspace.
 /// </summary>
 internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
 {
@@ -26,7 +26,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
 
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(1), CleanUpTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>The highest acknowledged revision under each client's keyspace name.</summary>
+    /// <summary>For each client number, the highest acknowledged revision in any keyspace of that client.</summary>
     private readonly Dictionary<int, Revision> _highest = [];
 
     public string Name => "keyspaces";

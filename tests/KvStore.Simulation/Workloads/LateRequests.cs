@@ -15,9 +15,9 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Requests that take so long that their range moves meanwhile. Increments are repeated seconds after their first
-/// attempt, under sessions that expire in one group while they are renewed in another. Reads stall between the
-/// ownership check and the lookup, as they do on a slow disk.
+/// Sends requests that are so late or slow that their range moves in the meantime. Increments are retried seconds after
+/// their first attempt, in sessions that may have expired in one group while they stay alive in another. Reads stall
+/// between the range ownership check and the key lookup, as they would on a slow disk.
 /// </summary>
 internal sealed class LateRequests(SimulationRun run) : IWorkload
 {
@@ -38,8 +38,9 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     public bool UsesNamedSessions { get; init; }
 
     /// <summary>
-    /// Whether each counter's value is padded with many spaces. The results of its increments are then large, so the
-    /// session table soon has to shrink them.
+    /// Whether each counter's value is padded with spaces, so that the result of an increment exceeds
+    /// <c>LargeResults.SmallBytesMax</c>. The session table, which keeps results for retries, is limited to 512 KiB in
+    /// this mode. It soon fills up and has to replace the values in those results with digests.
     /// </summary>
     public bool HasLargeResults { get; init; }
 

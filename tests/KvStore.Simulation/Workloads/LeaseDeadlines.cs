@@ -15,14 +15,17 @@ using KvStore.Storage.Engine;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Checks the precision of lease expiry when the only faults are leader changes. A lease never expires before its TTL
-/// has passed since the newest confirmed renewal was sent. Counted from that renewal's response, it expires at most one
-/// election timeout and one election after its TTL.
+/// Checks the precision of lease expiry when the only faults are leader changes. The deadline is counted from the
+/// newest confirmed renewal. A lease must not expire earlier than one TTL after that renewal was sent. It must expire
+/// no later than one TTL, one election timeout and <c>Overhead</c> after that renewal was answered.
 /// </summary>
 internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
 {
     private const string Check = "lease deadlines", Leases = "leases that ended", LeaderChanges = "changes of leaders";
-    /// <summary>The time for the messages and syncs of an election, and of the entry that expires leases.</summary>
+    /// <summary>
+    /// The time allowed for the messages and disk syncs that are needed to elect a leader and to commit the expiry of a
+    /// lease.
+    /// </summary>
     private static readonly TimeSpan Overhead = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(6);
     /// <summary>
@@ -46,7 +49,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
 
     private TimeSpan ElectionTimeout => run.Cluster.OptionsOf(new NodeId(1)).ElectionTimeoutMax;
 
-    /// <summary>A lease with one key, whose deletion shows the expiry.</summary>
+    /// <summary>A lease with one attached key. The workload detects the lease's expiry by the key's deletion.</summary>
     /// <param name="Put">The revision of the key's only write.</param>
     private sealed record Held(LeaseId Lease, TimeSpan TimeToLive, RangeDescriptor Range, string Key, Revision Put)
     {

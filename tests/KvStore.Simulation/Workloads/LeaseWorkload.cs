@@ -11,9 +11,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
-/// Leases with keys in all groups. While a lease is certainly alive, counted from when its newest confirmed renewal was
-/// sent, its keys must exist and it must be renewable. After all renewals have stopped, no leased key may remain, and
-/// no group may remember a lease.
+/// Clients hold leases with keys in all groups. A lease is certainly alive for most of its TTL after its newest
+/// confirmed renewal was sent. During that time, its keys must exist and renewals must succeed. After all renewals have
+/// stopped, every leased key must be deleted, and every group must remove its leases.
 /// </summary>
 internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 {

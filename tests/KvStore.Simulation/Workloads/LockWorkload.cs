@@ -11,8 +11,9 @@ namespace KvStore.Simulation.Workloads;
 
 /// <summary>
 /// Each critical section increments counters in several groups by reading and writing them under a lock. In half of the
-/// sections, the holder pauses beyond its lease between the read and the write, so that another client may hold the
-/// lock when it resumes. Without fencing, this loses updates, which proves that the check can find them.
+/// sections, the holder pauses between the read and the write until its lease has expired, so another client may hold
+/// the lock by the time of the write. The variant without fencing therefore loses updates, which proves that the check
+/// can detect lost updates.
 /// </summary>
 internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorkload
 {
@@ -72,8 +73,8 @@ internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorklo
         var pauses = client.Random.Chance(50);
         if (pauses) run.Count(Paused);
         var fence = new Fence { Lock = check.Lock, Token = token };
-        // The first write registers the group with the lock, so that the group must be notified when the lock is
-        // released.
+        // Sometimes write once before the pause. That fenced write registers the key's group with the lock, so the
+        // group must be notified when the lock is released.
         if (client.Random.Chance(50)) await AddAsync(client, check, KeyFor(client, check), fence, TimeSpan.Zero);
         await AddAsync(client, check, KeyFor(client, check), fence,
             pauses ? timeToLive * (1 + client.Random.Next(100) / 80.0) : TimeSpan.Zero);
@@ -106,7 +107,7 @@ internal sealed class LockWorkload(SimulationRun run, Fencing fencing) : IWorklo
         $"{client.Random.Pick(KeyPrefixes)}-{check.Lock}";
 }
 
-/// <summary>Whether the writes of a section carry its token.</summary>
+/// <summary>Whether the writes in a critical section carry the lock's fencing token.</summary>
 internal enum Fencing
 {
     On,

@@ -9,8 +9,8 @@ namespace KvStore.Simulation.Workloads;
 
 /// <summary>
 /// Each client acts as a process that replicates into a standby cluster. It takes over from the other clients and
-/// writes keys with leases. A delayed write, or one from a client that has been superseded, must not overwrite a newer
-/// one. No key may expire, and no lease may outlive its keys.
+/// writes keys with leases. A write that is delayed, or comes from a superseded client, must not overwrite a newer
+/// value. No key may expire on the standby, and no lease may outlive its keys.
 /// </summary>
 internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
 {
@@ -79,7 +79,10 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
     private bool HasLeases() => run.Cluster.Up.SelectMany(node => node.Node.LedReplicas)
         .Any(replica => replica.Machine?.Leases.All.Any(lease => lease.IsOwn) == true);
 
-    /// <summary>Returns the new fence, or null if another client came first or the outcome is unknown.</summary>
+    /// <summary>
+    /// Sets the cluster's role with a new fencing token, and returns that token. Returns null if another client changed
+    /// the role first or the outcome is unknown.
+    /// </summary>
     private async Task<ulong?> ClaimAsync(SimulatedClient client, ClusterRoleKind kind) =>
         (await client.CallAsync<ulong?>(null, async node =>
         {
