@@ -4,14 +4,15 @@ using System.Text.RegularExpressions;
 namespace KvStore.Planting;
 
 /// <summary>
-/// The planted bugs and their edits, as files like a diff:
+/// The bugs that are planted on purpose, read from files in a diff-like format. Each bug starts with a line
+/// "name (category): description", followed by its edits:
 /// <code>
 /// stale-read (31): any replica serves a linearizable read from what it has applied
 /// @@ ReadPath.cs
 /// +if (PLANTED) return true;
 ///  if (consistency is ReadConsistency.Quorum
 /// </code>
-/// Edits above the first bug of a file belong to none and are always in force.
+/// Edits that precede the first bug in a file belong to no bug and are always active.
 /// </summary>
 public sealed partial class BugCatalogue
 {

@@ -11,7 +11,8 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
     private const string Class = "global::KvStore.Simulation.Planting.Plants";
 
     /// <summary>
-    /// Returns the edited files. They contain all edits at once, and each bug is guarded by its number.
+    /// Returns the text of each edited file, by path. The text contains the edits of all bugs at once, and each bug's
+    /// code is guarded by a runtime check of whether that bug is enabled.
     /// </summary>
     /// <exception cref="EditException">Some edits do not apply. The message has one line for each.</exception>
     public IReadOnlyDictionary<string, string> Edited()

@@ -39,8 +39,8 @@ public sealed record SourceEdit(string Owner, string File, IReadOnlyList<EditLin
             {
                 var added = Lines.Skip(i).TakeWhile(line => line.Mark == EditLine.Added).ToList();
                 i += added.Count - 1;
-                // Lines at the end of an edit are inserted after the preceding text, and all others before the
-                // following text.
+                // If the added lines end the edit, insert them directly after the preceding source text. Otherwise,
+                // insert them directly before the source text that follows them.
                 var at = i == Lines.Count - 1 ? source.EndOf(place - 1) : source.StartOf(place);
                 changes.Add(
                     new SourceChange(Owner, at, at, $"\n{string.Concat(added.Select(line => $"{line.Text}\n"))}"));

@@ -3,7 +3,8 @@ using KvStore.Raft.Tests.Network;
 namespace KvStore.Raft.Tests;
 
 /// <summary>
-/// The rules of the Raft dissertation (Ongaro 2014) beyond the paper, and those of the leader lease, by section.
+/// Tests the rules that the Raft dissertation (Ongaro 2014) adds to the paper, and the rules of leader leases. Test
+/// names give the section of the dissertation.
 /// </summary>
 public sealed class DissertationTests
 {

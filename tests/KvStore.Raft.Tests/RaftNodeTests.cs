@@ -2,7 +2,9 @@ using KvStore.Raft.Tests.Network;
 
 namespace KvStore.Raft.Tests;
 
-/// <summary>The contract between the core and its host: batches, limits, memory, bad input.</summary>
+/// <summary>
+/// Tests the contract between <c>RaftNode</c> and the code that hosts it: batching, limits, memory use and bad input.
+/// </summary>
 public sealed class RaftNodeTests
 {
     [Fact]

@@ -35,8 +35,9 @@ public sealed class RandomNetworkTests
             });
 
     /// <summary>
-    /// Writes must resume within 2 s, and an election timeout takes up to 1 s. A lost message, or a voter that still
-    /// honours the old leader's lease, must therefore not cost a second timeout.
+    /// Writes must resume within 2 s after the leader dies, and one election timeout takes up to 1 s. The election must
+    /// therefore succeed without a second timeout, even if a message is lost or a voter still honours the old leader's
+    /// lease.
     /// </summary>
     [Fact]
     public void A_killed_leader_is_replaced_within_a_second_and_a_half_though_messages_are_lost()

@@ -24,7 +24,8 @@ public sealed class ChatTests(FailingCluster cluster) : IClassFixture<FailingClu
         {
             var (author, text) = (Writers[step % Writers.Length], $"message {step}");
             sent.Add(new ChatMessage(await room.SendAsync(author, text), author, text));
-            // This call competes with the room's counters to consume the same events.
+            // CatchUpAsync updates the unread counters, so it races with the room's other consumers for the same
+            // events.
             if (step % 8 == 0) await room.CatchUpAsync();
         });
         await room.SendAsync("zoe", Farewell);

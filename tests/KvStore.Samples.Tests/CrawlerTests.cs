@@ -11,7 +11,8 @@ public sealed class CrawlerTests(FailingCluster cluster) : IClassFixture<Failing
     [Fact]
     public async Task Each_page_is_enqueued_and_indexed_once_while_a_node_is_killed()
     {
-        // Each page links to its neighbours, so workers discover the same links. The site is endless at first.
+        // Each page links to its neighbours, so several workers discover the same links. The site has no last page
+        // until the test sets lastPage below.
         var lastPage = int.MaxValue;
         await using var site = await MockSite.StartAsync(path =>
         {

@@ -4,15 +4,15 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Samples.Tests;
 
 /// <summary>
-/// The programs run in this process, because a new process would compile the whole server again. They share its
-/// console, so no other test runs beside them.
+/// Runs the sample programs in the test process, because a new process would have to JIT-compile the whole server
+/// again. The samples share the process's console, so no other test may run in parallel.
 /// </summary>
 [CollectionDefinition(nameof(ProgramTests), DisableParallelization = true), Collection(nameof(ProgramTests))]
 public sealed class ProgramTests
 {
     /// <summary>
-    /// The names of all samples except Shop. That web service does not exit, so <see cref="ShopTests"/> checks its
-    /// README.
+    /// The names of all samples except Shop, which is a web service and never exits. <see cref="ShopTests"/> checks the
+    /// README of Shop instead.
     /// </summary>
     public static TheoryData<string> Names =>
         [.. new DirectoryInfo(SamplesFolder()).GetDirectories().Select(folder => folder.Name).Except(["Shop"])];

@@ -5,7 +5,10 @@ using KvStore.Client.Indexes;
 
 namespace KvStore.SdkPeer;
 
-/// <summary>The commands for indexes. A filter has the members of a query in the HTTP API.</summary>
+/// <summary>
+/// The commands for secondary indexes. A filter argument is a JSON object with the same fields as a query in the HTTP
+/// API.
+/// </summary>
 internal sealed class IndexCommands(Connection connection)
 {
     private KvClient Client => connection.Client;

@@ -1,12 +1,13 @@
-// Runs the commands of the scenarios in tests/clients with the .NET SDK. harness/drivers.py there has the protocol.
+// Executes the commands of the scenarios in tests/clients with the .NET SDK. The request and reply protocol is defined
+// in tests/clients/harness/drivers.py.
 using System.Reflection;
 using System.Text.Json;
 using KvStore.SdkPeer;
 
 var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 Dictionary<string, object[]> clients = [];
-// The command classes are found by reflection, because a build for an earlier release omits the classes that do not
-// compile against its SDK.
+// This program is also built against earlier SDK releases, and such a build omits the command classes that do not
+// compile. The classes are therefore found by reflection.
 var commandTypes = typeof(Connection).Assembly.GetTypes()
     .Where(type => type.GetConstructor([typeof(Connection)]) is not null).ToList();
 while (Console.ReadLine() is { } line)
@@ -35,7 +36,8 @@ async Task AnswerAsync(object[] commands, Request request)
     Console.WriteLine(JsonSerializer.Serialize(reply, json));
 }
 
-// The command "get_many" is the method GetMany or GetManyAsync, and options are matched with its parameters by name.
+// Runs a command by reflection. For example, "get_many" calls the method GetMany or GetManyAsync. The request's options
+// are matched to the method's parameters by name.
 async Task<object?> RunAsync(object[] commands, Request request)
 {
     var (target, method) = commands.SelectMany(each => each.GetType().GetMethods(), (each, member) => (each, member))

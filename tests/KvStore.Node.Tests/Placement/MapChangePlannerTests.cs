@@ -60,7 +60,8 @@ public class MapChangePlannerTests
         Assert.Equal(Move(group: 1, from: 3, to: 4), Next(First, silent: 3));
         Assert.Null(Next(First, silent: [2, 3]));
         Assert.Null(MapChangePlanner.Of(First, Silence(TimeSpan.FromMinutes(29), 3)));
-        // Nothing changes if no node can take the replica.
+        // Node 4 is now draining, so no node can take over the replica of the unresponsive node 3. The planner must
+        // propose no change.
         var full = Changed(First, new ChangeClusterMap { SetNodeState = new SetNodeState { NodeId = 4,
             State = (uint)NodeState.Draining } });
         full = Finished(Changed(full, Move(group: 2, from: 4, to: 1)), 2, [9]);
@@ -113,7 +114,8 @@ public class MapChangePlannerTests
         Assert.Null(Next(map));
         Assert.Equal(new ChangeClusterMap { TakeMoveBack = new TakeMoveBack { GroupId = 1, ReplicaId = 9 } },
             Next(map, silent: 4));
-        // The new replica has joined, but became unresponsive before the old replica left, so it is removed again.
+        // The new replica (9) has joined, but its node became unresponsive before the old replica left. The planner
+        // therefore undoes the move.
         map = Finished(map, 1, [1, 2, 3, 9]);
         Assert.Equal(9ul, Next(map, silent: 4)!.TakeMoveBack.ReplicaId);
         map = Changed(Changed(map, Next(map, silent: 4)!), new ChangeClusterMap { ReplicasPerGroup = 3 });

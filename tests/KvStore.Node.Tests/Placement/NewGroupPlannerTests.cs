@@ -8,7 +8,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Tests.Placement;
 
 /// <summary>
-/// Tests when groups are added, where their replicas are placed, and how they affect the budgets of a node.
+/// Tests when the planner adds Raft groups to a growing cluster, where it places their replicas, and how the new groups
+/// affect the resource budgets of a node.
 /// </summary>
 public sealed class NewGroupPlannerTests
 {

@@ -42,8 +42,9 @@ public sealed class RangePlacementTests
             var added = new GroupId((ulong)groups + 1);
             var after = RangePlacement.Place(Ranges(ranges), Groups(groups + 1), before, [added]);
             var moved = before.Count(r => after[r.Key] != r.Value);
-            // The limit covers the new group's share of the ring, and the ranges that the lower load limit displaces
-            // from other groups.
+            // A range may move for two reasons, and the bound allows for both. The new group takes over its share of
+            // the hash ring. Adding a group also lowers the maximum number of ranges per group, which displaces ranges
+            // from full groups.
             return moved <= ranges * 2 / (groups + 1) + groups
                 && Loads(after).All(load => load <= RangePlacement.LoadMax(ranges, groups + 1));
         });

@@ -89,7 +89,9 @@ public sealed class BudgetTests : IDisposable
             _overruns.Add($"{name}: {median.TotalMilliseconds} ms, with a budget of {budget.TotalMilliseconds} ms");
     }
 
-    /// <summary>Runs an open loop of puts to both groups, and of follower reads and quorum reads.</summary>
+    /// <summary>
+    /// Generates background load without waiting for responses: puts to two groups, follower reads and quorum reads.
+    /// </summary>
     private async Task LoadAsync(TimeSpan interval)
     {
         while (true)

@@ -15,7 +15,7 @@ internal sealed class DistantCluster : MovingCluster
     public DistantCluster(Func<NodeOptions, NodeOptions>? configure = null, long bytesPerSecond = 0)
         : base(new VirtualCluster(seed: 1)
         {
-            // On one machine, the first node leads every group, and the leaders are not balanced.
+            // Nodes that share one machine do not balance their leaders, so the first node keeps leading every group.
             Configure = options => VirtualCluster.OnOneMachine(configure?.Invoke(options) ?? options),
         })
     {

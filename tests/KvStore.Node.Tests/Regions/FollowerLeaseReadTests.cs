@@ -3,7 +3,10 @@ using static KvStore.Node.Tests.Regions.DistantCluster;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>The cases in which a leader must not answer a follower's read under its lease.</summary>
+/// <summary>
+/// Tests the cases in which a leader must confirm a follower's read with a quorum instead of relying on its leader
+/// lease.
+/// </summary>
 public sealed class FollowerLeaseReadTests
 {
     [Theory]

@@ -9,7 +9,9 @@ using static KvStore.Node.Tests.Regions.PolicyLayoutTests;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>Placement policies on whole nodes in virtual time, with 60 ms between regions.</summary>
+/// <summary>
+/// Tests placement policies on a cluster of complete nodes in virtual time, with 60 ms between regions.
+/// </summary>
 public sealed class PlacedClusterTests
 {
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(60);
@@ -88,7 +90,9 @@ public sealed class PlacedClusterTests
         world.RunFor(TimeSpan.FromSeconds(1));
         var others = world.Map.Groups.Count(HasOnlyDefaultRanges) - 1;
 
-        // The first policy needs a new group. Each later policy is also weaker than the policy of the empty groups.
+        // The first policy makes the cluster add a group, which leaves the original groups empty. The two later
+        // policies ask for one replica, while the empty groups have three. Only an empty group that owns no lease may
+        // be reused for them.
         Place(world, Policy("eu", replicas: 1));
         foreach (var region in new[] { "us", "ap" }) PlaceNewKeyspace(region);
 
@@ -167,7 +171,8 @@ public sealed class PlacedClusterTests
         using var world = Start("eu us ap");
         world.Put("a", "1");
         Place(world, Policy("eu", SurvivalGoal.Region));
-        // Without the third voter, the rebuild of the corrupt replica is cancelled.
+        // Stop the third voter before corrupting the preferred leader's replica. The rebuild of that replica is then
+        // cancelled, so the replica stays corrupt.
         var (group, preferred) = (world.RangeOf("a").Group, world.Nodes[0]);
         world.Nodes[2].Kill();
         world.RunFor(TimeSpan.FromSeconds(3));

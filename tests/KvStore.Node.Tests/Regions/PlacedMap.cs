@@ -5,7 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>A cluster map whose changes are carried out at once. Every node has its own zone.</summary>
+/// <summary>
+/// A cluster map without running nodes, in which every planned change completes at once. Every node has its own zone.
+/// </summary>
 internal sealed class PlacedMap
 {
     private const int StepsMax = 500;
@@ -24,12 +26,15 @@ internal sealed class PlacedMap
 
     public ClusterMap Map { get; set; }
 
-    /// <summary>The nodes that have not responded for longer than every limit.</summary>
+    /// <summary>The ids of the nodes that the planner should treat as permanently unresponsive.</summary>
     public HashSet<ulong> Dead { get; } = [];
 
     public string? Violation => PolicyViolations.Of(Map, Map.Find(KeyspaceId.Default)!, static _ => null);
 
-    /// <summary>The layout that all groups of the keyspace share, such as "ap eu eu +us".</summary>
+    /// <summary>
+    /// Returns the regions of the keyspace's replicas, such as "ap eu eu +us", where "+" marks a read replica. Fails
+    /// the test unless all groups of the keyspace have the same layout.
+    /// </summary>
     public string LayoutOf(KeyspaceId keyspace) => Assert.Single(
         Map.Ranges.Where(range => range.Keyspace == keyspace).Select(range => LayoutOf(range.Group)).Distinct());
 

@@ -6,7 +6,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>The layouts that the meta group's leader derives from placement policies.</summary>
+/// <summary>
+/// Tests in which regions the meta group's leader places voters and read replicas for each placement policy.
+/// </summary>
 public sealed class PolicyLayoutTests
 {
     private const SurvivalGoal Any = SurvivalGoal.None, Zone = SurvivalGoal.Zone, Region = SurvivalGoal.Region;
@@ -28,8 +30,8 @@ public sealed class PolicyLayoutTests
         Assert.Equal(expected, cluster.LayoutOf(KeyspaceId.Default));
         Assert.Null(cluster.Violation);
         Assert.Equal(system, cluster.LayoutOf(KeyspaceId.System));
-        // Only the voter counts are compared, because the meta group's last voters may be in any region that meets the
-        // survival goal.
+        // For the meta group, compare only the number of voters per region and ignore the regions' names. Some of its
+        // voters may be placed in any region that meets the survival goal.
         Assert.Equal(Shape(meta), Shape(cluster.LayoutOf(GroupId.Meta)));
 
         Assert.Null(cluster.Place(PlacementPolicy.None));
@@ -121,7 +123,7 @@ public sealed class PolicyLayoutTests
             Assert.Equal("ap eu us +sa", cluster.LayoutOf(KeyspaceId.Default));
             Assert.DoesNotContain(cluster.Map.Groups.Skip(1).SelectMany(g => g.Replicas), r => r.Node.Value == node);
         }
-        // The read replica becomes the voter.
+        // Draining node 2 removes the voter in "eu". The read replica in "sa" is promoted to replace it.
         Assert.Null(cluster.Drain(2));
         Assert.Equal("ap sa us", cluster.LayoutOf(KeyspaceId.Default));
     }

@@ -8,7 +8,10 @@ using static KvStore.Node.Tests.Regions.DistantCluster;
 
 namespace KvStore.Node.Tests.Regions;
 
-/// <summary>Range moves and replica copies fill a long link without flooding it, and survive its faults.</summary>
+/// <summary>
+/// Tests that range moves and replica copies use the bandwidth of a high-latency link without overloading it, and that
+/// they survive faults of the link.
+/// </summary>
 public sealed class TransferTests(ITestOutputHelper output)
 {
     private const long LinkRate = 32 << 20;
@@ -94,7 +97,8 @@ public sealed class TransferTests(ITestOutputHelper output)
         using var cluster = new DistantCluster();
         var (world, group) = (cluster.World, cluster.GroupOf("a"));
         world.Run(cluster.PutAsync("a", new string('v', ChunkBytes)));
-        // The session stores the transaction's result, which contains the large value.
+        // Make the group's state larger than one snapshot chunk. The transaction reads the large value, and the client
+        // session stores that result as part of the state.
         var read = Txn.Command(Txn.Of(Txn.Get("a"), Txn.Put("a", "1")));
         read.Sequence = 1;
         var session = world.OpenSession(group);
@@ -146,7 +150,10 @@ public sealed class TransferTests(ITestOutputHelper output)
     private static long Copied(DistantCluster cluster, HandOff handOff) =>
         cluster.Leader.Node.HandOffs.ProgressOf(handOff.Id)?.BytesCopied ?? 0;
 
-    /// <summary>Replaces the most distant replica, and returns a check for the end of the copy.</summary>
+    /// <summary>
+    /// Starts to rebuild the replica on the most distant node. Returns a function that reports whether the new replica
+    /// has received all keys.
+    /// </summary>
     private static Func<bool> Reseed(DistantCluster cluster, long bytes)
     {
         var group = cluster.GroupOf("a");
@@ -157,7 +164,10 @@ public sealed class TransferTests(ITestOutputHelper output)
             replica => replica.Group == group && replica.Replica != old && replica.Keys == bytes / ValueBytes);
     }
 
-    /// <summary>Measures the second half of a transfer, because the window grows during the first.</summary>
+    /// <summary>
+    /// Asserts that a transfer uses at least 75% of the link's bandwidth. Only the second half of the transfer is
+    /// measured, because the flow-control window is still growing during the first half.
+    /// </summary>
     private void AssertFillsLink(DistantCluster cluster, long bytes, Func<long> transferred)
     {
         cluster.World.RunUntil(() => transferred() >= bytes / 2, Enough);

@@ -10,7 +10,8 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.Replicas;
 
 /// <summary>
-/// Covers when another thread may run the worker's iteration inline. That thread must never wait for the disk.
+/// Tests when another thread may do the apply worker's work inline instead of waking the worker. The calling thread
+/// must never have to wait for the disk.
 /// </summary>
 public sealed class ApplyWorkerTests
 {

@@ -70,8 +70,9 @@ public sealed class ReplicaApplierTests : IDisposable
     }
 
     /// <summary>
-    /// The removal of a replica may wait for an inspection. If that inspection never ran, the removal would block the
-    /// checkpoints of all groups on the node.
+    /// An inspection is a callback that reads a replica's state on the apply worker, and the removal of a replica may
+    /// wait for such a callback. If the callback never ran, the removal would block the checkpoints of all groups on
+    /// the node.
     /// </summary>
     [Fact]
     public void An_inspection_runs_though_the_replica_stops_during_a_long_entry()

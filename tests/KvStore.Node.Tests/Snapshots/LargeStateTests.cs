@@ -123,7 +123,10 @@ public sealed class LargeStateTests : IDisposable
         CompareAndSwap = new() { Key = ByteString.CopyFromUtf8("a"), NewValue = ByteString.Empty }, Sequence = 1,
     };
 
-    /// <summary>Each session stores the value of 1 MiB that made its compare-and-swap fail.</summary>
+    /// <summary>
+    /// Stops a follower, and then grows the group's state by the given number of mebibytes. Each mebibyte is a client
+    /// session that stores the result of a failed compare-and-swap, including the key's 1 MiB value.
+    /// </summary>
     /// <returns>A stopped follower that needs a snapshot.</returns>
     private VirtualNode FillWithoutFollower(int mebibytes)
     {

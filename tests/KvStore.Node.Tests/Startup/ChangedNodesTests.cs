@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Node.Tests.Startup;
 
 /// <summary>
-/// A node starts after membership changes, when the initial members in its configuration are out of date.
+/// Tests the startup of a node after membership changes have made the initial members in its configuration obsolete.
 /// </summary>
 public class ChangedNodesTests
 {

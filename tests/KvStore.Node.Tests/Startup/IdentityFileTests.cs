@@ -4,7 +4,9 @@ using KvStore.Simulation.MemoryStorage;
 
 namespace KvStore.Node.Tests.Startup;
 
-/// <summary>The admission state is stored in IDENTITY as earlier releases store it.</summary>
+/// <summary>
+/// Tests that the IDENTITY file stores each admission state of a node in the same format as earlier releases.
+/// </summary>
 public sealed class IdentityFileTests
 {
     [Theory]

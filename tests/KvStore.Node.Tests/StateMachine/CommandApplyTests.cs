@@ -22,7 +22,10 @@ public sealed class CommandApplyTests : IDisposable
         Assert.Equal(["k=two 1/2/2"], _group.Content());
     }
 
-    /// <summary>Without prefetching, a put spends most of its time waiting for one cache miss after another.</summary>
+    /// <summary>
+    /// The keys of a log entry are prefetched together, unless the entry has only one or two commands. Without
+    /// prefetching, a put spends most of its time waiting for CPU cache misses.
+    /// </summary>
     [Theory, InlineData(2, 0), InlineData(3, 3), InlineData(64, 64), InlineData(150, 150)]
     public void What_an_entry_will_look_up_is_brought_near_at_once_but_for_one_or_two(int commands, long touched)
     {

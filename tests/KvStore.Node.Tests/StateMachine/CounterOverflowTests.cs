@@ -19,8 +19,8 @@ public sealed class CounterOverflowTests
     }
 
     /// <summary>
-    /// In an entry without a cluster version, a key's version must still wrap, because a replica of an earlier release
-    /// may apply the same entry.
+    /// A key's version overflows and wraps around if the log entry has no cluster version, because a replica of an
+    /// earlier release may apply the same entry. With cluster version 3, the key's version stays at its maximum.
     /// </summary>
     [Theory]
     [InlineData(0U, 1UL)]

@@ -180,7 +180,7 @@ public sealed class EtcdKeyspaceTests : IDisposable
         var ordinary = (ulong)Grant(0, keyspace: 0).Number;
         _group.InstallOwnSnapshot();
 
-        // The new leader's map still has version 3.
+        // Simulate a new leader whose cluster map still has cluster version 3.
         (_group.Term, _group.Time, _version) = (new Term(2), 3500 * Second, 3);
         Apply(new() { CompareHash = new() });
         _group.InstallOwnSnapshot();

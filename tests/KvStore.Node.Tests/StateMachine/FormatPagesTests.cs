@@ -7,7 +7,9 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.Node.Tests.StateMachine;
 
-/// <summary>The pages on persisted formats have every field, command and status with its number.</summary>
+/// <summary>
+/// Checks that the documentation of the persisted formats lists every field, command and status with its number.
+/// </summary>
 public sealed partial class FormatPagesTests
 {
     [Fact]

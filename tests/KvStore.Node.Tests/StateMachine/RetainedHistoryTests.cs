@@ -20,8 +20,8 @@ public sealed class RetainedHistoryTests : IDisposable
     [Fact]
     public void No_write_passes_for_older_than_it_is_also_after_a_restart()
     {
-        // A leader that does not yet know of the retention hold records no timestamp (0). Another leader's clock is
-        // behind.
+        // Each argument is the timestamp of one write, in seconds. A 0 stands for a leader that does not yet know of
+        // the retention hold and so records no timestamp. The 12 stands for a leader whose clock is behind.
         Write(0, 10, 10, 0, 0, 14, 12, 15);
         _group.Checkpoint();
         _group.CrashAndRecover();

@@ -133,7 +133,8 @@ public sealed class SessionApplyTests : IDisposable
     [Fact]
     public void A_write_is_answered_again_also_when_the_range_has_a_new_route()
     {
-        // The retry finds the result by session and sequence, before anything is compared.
+        // A retry is recognized by its session and sequence number before its key is checked against the range. Even a
+        // key outside the range therefore returns the first result.
         var first = _group.Apply(_session, 1, Put("k", "1"));
         Assert.Equal(first, _group.Apply(_session, 1, Put("zebra", "outside")));
     }

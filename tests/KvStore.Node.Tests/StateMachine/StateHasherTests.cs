@@ -6,7 +6,7 @@ namespace KvStore.Node.Tests.StateMachine;
 
 public sealed class StateHasherTests
 {
-    /// <summary>Each case alters one effect of the same log.</summary>
+    /// <summary>Each case changes the same sample log in one way, and that change must alter the state hash.</summary>
     public static TheoryData<string, Action<List<EntryPayload>>> Differences() => new()
     {
         { "a value", log => log[2].Ranges[0].Commands[0].Put.Value = Bytes("other") },

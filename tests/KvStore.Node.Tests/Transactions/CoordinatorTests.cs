@@ -26,7 +26,8 @@ public class CoordinatorTests
         using var cluster = new TransactionCluster(2);
         var (put, transfer) = (Time(() => cluster.World.Put(cluster.A, "1")),
             Time(() => cluster.World.Run(cluster.PutAll("1", cluster.B, cluster.A))));
-        // Three consensus rounds, and one round trip between the leaders, which takes no longer than a round.
+        // A put takes one consensus round. A cross-range transaction takes three rounds plus one round trip between the
+        // leaders, which is no longer than a round. It must therefore take less time than five puts.
         Assert.True(transfer < put * 5, $"a put took {put}, and a transaction {transfer}");
 
         TimeSpan Time(Action write)
@@ -84,8 +85,9 @@ public class CoordinatorTests
     {
         using var cluster = new TransactionCluster(6);
         var (a, b, c) = (cluster.A, cluster.B, cluster.C);
-        // The older attempt waits in group C. A later attempt leaves a prepared part in group B. That group then
-        // queries the outcome, which raises the coordinator's abort floor.
+        // The older attempt waits for the reservation on key C. A later attempt leaves a prepared part in the group of
+        // key B, so that group asks the coordinator for the outcome. The query raises the coordinator's abort floor
+        // (the highest attempt id that can no longer commit) above the older attempt.
         cluster.World.Run(cluster.Reserve(c));
         var older = cluster.PutAll("older", a, c);
         cluster.Drop(command => command.FinishPart is not null);

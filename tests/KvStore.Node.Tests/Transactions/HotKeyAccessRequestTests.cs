@@ -6,7 +6,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Transactions;
 
-/// <summary>How the leader of key A schedules turns for that hot key.</summary>
+/// <summary>
+/// Tests turns, which let transactions on a contended key run one after another. The key's leader grants the turns.
+/// </summary>
 public sealed class HotKeyAccessRequestTests : IDisposable
 {
     private readonly TransactionCluster _cluster = new(seed: 1);

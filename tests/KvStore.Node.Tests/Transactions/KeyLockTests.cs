@@ -54,8 +54,8 @@ public class KeyLockTests
             batches.Add(Submit());
         }
 
-        // The queue of waiters is never empty, but only the first 16 transactions arrive before the reservation
-        // expires. Only these may report the reservation as their conflict.
+        // New transactions keep the queue of waiters from emptying, but only the first 16 arrive before the reservation
+        // expires. Only those 16 may report that they waited for the reservation.
         var conflicts = batches[..^callers].ConvertAll(batch => batch.Stages.Conflict!);
         Assert.Equal(conflicts.Select((_, i) => i < callers),
             conflicts.Select(conflict => conflict.Kind == PartKind.Reservation));
@@ -105,7 +105,8 @@ public class KeyLockTests
         world.Run(cluster.PutAll("earlier", a + 1, b + 1))[0].Response();
         world.Put(b + 2, "later");
 
-        // Only the first transaction finishes for now.
+        // Let only one transaction finish for now, by dropping the FinishPart and ResolvePart commands of every attempt
+        // except the first that is seen.
         ulong? first = null;
         cluster.Drop(command => (command.FinishPart?.Attempt ?? command.ResolvePart?.Attempt) is { } attempt
             && attempt.Counter != (first ??= attempt.Counter));

@@ -10,8 +10,9 @@ public class TransactionFailureTests
     private static readonly TimeSpan LocksFreeWithin = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The test kills the leader of the first participant, the coordinator or the last participant (positions 0, 1 and
-    /// 2). Each round kills it a few worker iterations later, until the transaction finishes before the kill.
+    /// Kills the leader of one group of a transaction: the first participant (position 0), the coordinator (1) or the
+    /// last participant (2). Each round delays the kill by a few more worker iterations, until the transaction finishes
+    /// before the kill.
     /// </summary>
     [Theory]
     [InlineData(0)]
@@ -117,7 +118,9 @@ public class TransactionFailureTests
         Assert.Equal(("whole", "whole"), (cluster.World.Get(cluster.A), cluster.World.Get(cluster.B)));
     }
 
-    /// <summary>Commits a transaction while the last node receives nothing of one group.</summary>
+    /// <summary>
+    /// Commits a transaction while all Raft messages of the given group to the last node are dropped.
+    /// </summary>
     private static void LoseEntriesOnLastNode(TransactionCluster cluster, GroupId group)
     {
         var survivor = cluster.World.Nodes[2].Id;

@@ -5,7 +5,9 @@ namespace KvStore.Node.Tests.Users;
 
 public sealed class KeyIntervalSetTests
 {
-    /// <summary>Represents the end of the keyspace, as 0 represents its start.</summary>
+    /// <summary>
+    /// The test's keys are small numbers. This number stands for the end of the keyspace, and 0 stands for its start.
+    /// </summary>
     private const int End = 9;
 
     [Fact]

@@ -9,8 +9,9 @@ using KvStore.Tests;
 namespace KvStore.Node.Tests.Users;
 
 /// <summary>
-/// Users and roles change during seeded crashes, partitions and pauses. A node may allow only what some state of the
-/// last 5 s allowed. Revision N lets only user N read, and only key N. Revision 0 has no users and allows everything.
+/// Changes users and roles during seeded crashes, partitions and pauses. A node may allow a read only if the user table
+/// allowed it at some time in the last 5 s. In revision N of the table, the only permission is for user N to read key
+/// N. Revision 0 has no users and allows everything.
 /// </summary>
 public sealed class WithdrawalTests
 {
@@ -64,7 +65,7 @@ public sealed class WithdrawalTests
         {
             CheckpointLogBytes = 1 << 10, FollowerLagBytesMax = 2 << 10, DataGroups = 1,
         });
-        // For each revision, the time at which any node first had a later revision.
+        // Element N is the time at which revision N was superseded, that is, when any node first had a later revision.
         var ended = new List<MonotonicTime>();
         var findings = new List<string>();
         var acknowledged = 0UL;

@@ -8,7 +8,9 @@ using static KvStore.Node.Tests.HandOffs.MovingCluster;
 
 namespace KvStore.Node.Tests.Watches;
 
-/// <summary>Callers that wait for changes at a follower learn that it has stopped applying them.</summary>
+/// <summary>
+/// Tests that callers who wait for changes on a follower are notified when that follower stops applying log entries.
+/// </summary>
 public sealed class LaggingReplicaTests : IDisposable
 {
     private static readonly TimeSpan DetectionMax = TimeSpan.FromSeconds(10);

@@ -14,7 +14,8 @@ public sealed class ProgressSequencerTests
         fast.Queue.Enqueue(Events(5));
         Assert.Equal([5UL], Take(fast));
 
-        // The client has seen revision 5, so the notification must not name the older read index.
+        // Request a progress notification at read index 4. The client has already seen revision 5, so the notification
+        // must report 5 instead.
         _sequencer.RequestProgress(new Revision(4));
         fast.Queue.Enqueue(Events(6));
         Assert.Empty(Take(fast));

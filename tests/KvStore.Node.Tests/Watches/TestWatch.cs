@@ -48,7 +48,8 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
     }
 
     /// <summary>
-    /// Returns the writes of a history that the watch must deliver up to the given revision, or all of them by default.
+    /// Filters the history down to the writes that this watch must deliver, up to and including the revision
+    /// <paramref name="through"/>.
     /// </summary>
     public IEnumerable<Write> Expected(IEnumerable<Write> history, ulong through = ulong.MaxValue) =>
         history.Where(

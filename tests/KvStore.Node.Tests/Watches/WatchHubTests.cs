@@ -84,7 +84,8 @@ public class WatchHubTests
     {
         using var harness = new HubHarness(queueBytes: 1000);
         var slow = harness.Open("a");
-        // The last of these writes fills the watch's queue, which is detected on the next write.
+        // The last of these writes fills the watch's queue. The hub notices the full queue only at the next write,
+        // which is the first write of the long backlog below.
         for (var i = 0; i < 11; i++)
         {
             harness.WriteAndPublish(("a", $"{i}"));

@@ -153,7 +153,8 @@ internal sealed class Scenario
     }
 
     /// <summary>
-    /// Restarts a replica with a given durable state: <c>boot 1 term=5 log=1,1,2</c> has entries 1 to 3 of those terms.
+    /// Restarts a replica with a given durable state. For example, <c>boot 1 term=5 log=1,1,2</c> restarts replica 1 in
+    /// term 5, with three log entries whose terms are 1, 1 and 2.
     /// </summary>
     private void Boot(string[] a)
     {
@@ -180,8 +181,8 @@ internal sealed class Scenario
     }
 
     /// <summary>
-    /// Delivers only the vote messages among all or the given replicas, without printing them. Nothing else from the
-    /// new leader is delivered yet.
+    /// Makes the first given replica win an election by delivering only vote messages, without printing them. If
+    /// several replicas are given, only they take part. The new leader's other messages are not delivered yet.
     /// </summary>
     private void Win(IReadOnlyList<ReplicaId> ids)
     {

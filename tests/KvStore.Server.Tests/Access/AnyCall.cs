@@ -42,7 +42,10 @@ internal sealed record AnyCall(StatusCode Status, ErrorCode Code, byte[] Bytes)
         }
     }
 
-    /// <summary>A watch needs its request stream to stay open until the response arrives.</summary>
+    /// <summary>
+    /// Opens a watch and returns its first response. Unlike other calls, a watch needs its request stream to stay open
+    /// until the response arrives.
+    /// </summary>
     private static async Task<AnyCall> WatchAsync(CallInvoker node, WatchRequest request, CallOptions options)
     {
         using var call = new Watch.WatchClient(node).Watch(options);

@@ -12,7 +12,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>An application whose user is restricted to a prefix, and the ways in which it supplies secrets.</summary>
+/// <summary>
+/// Tests applications whose user is restricted to a key prefix, and the ways in which an application can pass
+/// credentials to the SDK.
+/// </summary>
 public sealed class ApplicationUserTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Theory]
@@ -95,7 +98,8 @@ public sealed class ApplicationUserTests(UserCluster cluster) : IClassFixture<Us
             client = cluster.Connect(null, options =>
                 (options.AuthorityFile, options.CertificateAuthorities, options.ClientCertificate) =
                     (null, [trusted], own));
-        // The periodic check must survive the disposal of the application's certificates.
+        // Run the client's periodic check of its credentials. The check must work although the application has disposed
+        // the certificates that it passed in.
         client.Credentials!.Look();
         await client.PutAsync("loaded/k", "v");
         await Assert.ThrowsAsync<KvPermissionDeniedException>(async () => await client.GetAsync("other"));

@@ -13,7 +13,7 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>The decisions for every security mode and kind of caller.</summary>
+/// <summary>Tests the authorizer's decision for every combination of security mode and kind of caller.</summary>
 public sealed class AuthorizerTests
 {
     private static readonly PasswordRecord Password = new() { Salt = ByteString.CopyFromUtf8("sixteen letters.") };
@@ -88,11 +88,11 @@ public sealed class AuthorizerTests
     ];
 
     /// <summary>
-    /// Each letter is the decision for one of <see cref="Callers"/>, which are grouped as follows:
-    /// anonymous (direct, forwarded); certificates (admin, app, no user); tokens (valid, of an old password, invalid);
-    /// etcd users (root, ann, of an old password); a node; a removed node (direct, forwarding); tokens of an issuer
-    /// (valid, without a rule, expired, refused), which are read only in a cluster with users. The decisions are:
-    /// + allowed, D denied, A unauthenticated, T invalid token, U unavailable.
+    /// Each letter is the decision for one entry of <see cref="Callers"/>: + allowed, D denied, A unauthenticated, T
+    /// invalid token, U unavailable. Spaces separate these groups of callers: anonymous (direct, forwarded);
+    /// certificates (admin, app, unknown user); tokens (valid, issued for an old password, invalid); etcd users (root,
+    /// ann, signed in with an old password); a node; a removed node (direct, forwarding); tokens of an external issuer
+    /// (valid, matching no rule, expired, refused). The last group applies only to a cluster with users.
     /// </summary>
     [Theory]
     [InlineData("Open", "Kv/Get etcd", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]

@@ -41,7 +41,9 @@ public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixtu
         ];
         foreach (var call in forbidden) await Assert.ThrowsAsync<KvPermissionDeniedException>(call);
 
-        // The conditions of another user's query would reveal when records of the prefix change.
+        // A query in a transaction returns conditions that detect later changes. A user who may read only part of the
+        // prefix must not be able to evaluate these conditions, because the result would reveal when other records
+        // change.
         var prefix = Google.Protobuf.ByteString.CopyFromUtf8("staff/");
         var count = await new Protocol.V1.Indexes.IndexesClient(cluster.Dial(readerCertificate))
             .CountAsync(new() { Index = new() { Prefix = prefix, Name = "city" }, Transaction = new() });

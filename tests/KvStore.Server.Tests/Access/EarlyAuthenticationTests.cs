@@ -2,7 +2,10 @@ using Grpc.Core;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>The requests are not valid protobuf, so the error shows whether the node has parsed them.</summary>
+/// <summary>
+/// Tests that a node authenticates the caller before it parses a large request. The requests are not valid protobuf, so
+/// the error shows whether the node tried to parse them.
+/// </summary>
 public sealed class EarlyAuthenticationTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Theory]

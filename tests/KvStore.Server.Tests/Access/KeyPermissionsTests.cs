@@ -249,7 +249,9 @@ public sealed class KeyPermissionsTests(UserCluster cluster) : IClassFixture<Use
             $"{request}: {answer.Code} {answer.Text}");
     }
 
-    /// <summary>The key's range, and which of the nodes holds it.</summary>
+    /// <summary>
+    /// Returns the route of the key's range, and the zero-based index of the node that holds the range.
+    /// </summary>
     private async Task<(Route Route, int Node)> PlaceOfAsync(string key)
     {
         var node = cluster.Dial(cluster.Homes[0].Options.TlsCertificateFile);

@@ -36,7 +36,8 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
         Endpoints.Select(each => each.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method).OfType<IMethod>();
 
     /// <summary>
-    /// The methods of the native API. Most etcd methods call these, and so need no access rule of their own.
+    /// The methods of the native API. Most etcd methods delegate to a native method, and so need no access rule of
+    /// their own.
     /// </summary>
     private List<IMethod> Methods => [.. AllMethods.Where(method => method.ServiceName != Health && !IsEtcd(method))];
 
@@ -47,7 +48,8 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     public async Task The_etcd_api_answers_a_caller_without_a_user_only_what_precedes_a_sign_in()
     {
         var (node, answered) = (cluster.Dial(null), new List<string>());
-        // Field 1 is the key or the name in every request that needs one.
+        // The same request works for all etcd methods, because every request type that needs a key or a name has it in
+        // field 1.
         var request = new KvStore.Etcd.V3.PutRequest { Key = Key };
         foreach (var method in AllMethods.Where(IsEtcd))
             if ((await AnyCall.MakeAsync(node, method.FullName[1..], request)).Status == StatusCode.OK)
@@ -169,8 +171,8 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     }
 
     /// <summary>
-    /// Returns requests that refer to a key, a lease and a lock of root. Methods that refer to none of them get an
-    /// empty request.
+    /// Returns the calls to test. Their requests refer to a key, a lease and a lock that belong to the user root. A
+    /// method that takes none of these gets an empty request.
     /// </summary>
     private async Task<List<(string Path, IMessage? Request)>> CallsAsync()
     {

@@ -5,7 +5,10 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>A watch that a node without a replica relays is audited and throttled like a direct one.</summary>
+/// <summary>
+/// Tests that a watch is audited and rate-limited even when it is relayed by a node that has no replica of the watched
+/// range.
+/// </summary>
 public sealed class RelayedWatchTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Fact]

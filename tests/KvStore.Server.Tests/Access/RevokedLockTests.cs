@@ -11,7 +11,10 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Server.Tests.Access;
 
-/// <summary>A lease is not renewed while it claims a lock that its user may no longer write.</summary>
+/// <summary>
+/// Tests that a lease cannot be renewed while it holds or waits for a lock for which its user has lost write
+/// permission.
+/// </summary>
 public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromHours(1);
@@ -61,7 +64,8 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
         });
         await UntilDeniedAsync(user, $"{user}/job");
 
-        // Only one of the nodes has a replica of a lock's group. An administrator cannot renew the leases either.
+        // Try both nodes, because only one of them has a replica of the lock's group. Try root as well, because even an
+        // administrator must not be able to renew these leases.
         foreach (var node in (int[])[0, 1])
         foreach (var caller in removed == "user" ? ["root"] : (string[])["root", user])
         {
@@ -122,8 +126,8 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
     {
         var (lease, locks) = (await GrantAsync(node, name), new Lock.LockClient(node));
         await locks.AcquireAsync(new() { Name = name, Lease = lease, WaitMs = 1, WaitEnd = WaitEnd.KeepPlace });
-        // A request without a wait returns only after it has been applied, which proves that the first request has been
-        // applied too.
+        // The first request may time out before it is applied. A request without WaitMs returns only after it has been
+        // applied, so this second request ensures that the first has been applied too.
         await locks.AcquireAsync(new() { Name = name, Lease = lease, WaitEnd = WaitEnd.KeepPlace });
         return lease;
     }

@@ -231,7 +231,8 @@ public sealed class OptionsReaderTests : IDisposable
             """);
         var options = KvStoreServerOptionsReader.Read(["--config", _file], new Hashtable { ["KVSTORE_NodeId"] = "2" });
         Assert.Equal(("127.0.0.1:3", "127.0.0.1:4"), (options.ClientAddress, options.PeerAddress));
-        // The container image sets these variables. The node's own addresses take precedence as the listen addresses.
+        // The container image sets these variables. The node must listen on these wildcard addresses, but still
+        // advertise the addresses from its entry in Founders.
         var environment = new Hashtable
         {
             ["KVSTORE_ClientAddress"] = "0.0.0.0:7101", ["KVSTORE_PeerAddress"] = "0.0.0.0:7201",

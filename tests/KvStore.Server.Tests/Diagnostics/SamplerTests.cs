@@ -11,7 +11,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Diagnostics;
 
-/// <summary>The bounds on estimates are at least six standard deviations wide.</summary>
+/// <summary>
+/// Tests the sampling of operations. Sampling is random, so the accepted range of each estimate is at least six
+/// standard deviations wide.
+/// </summary>
 public sealed class SamplerTests
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
@@ -22,8 +25,8 @@ public sealed class SamplerTests
     [Fact]
     public void A_hot_key_and_a_single_large_value_are_found_among_a_million_operations()
     {
-        // The hot key is always at the same positions in its batch, so the sampling must not synchronize with that
-        // pattern.
+        // Every fourth put of the batch writes the hot key. A sampler with a fixed stride could fall into step with
+        // that pattern and miscount the key.
         var batch = Validated(Enumerable.Range(0, 256).Select(i => Put(i % 4 == 0 ? "hot" : $"cold/{i}")));
         for (var i = 0; i < 4000; i++)
         {

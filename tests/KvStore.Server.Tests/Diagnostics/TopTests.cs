@@ -11,7 +11,9 @@ using Etcd3 = KvStore.Etcd.V3;
 
 namespace KvStore.Server.Tests.Diagnostics;
 
-/// <summary>The loads are so light that every operation is sampled.</summary>
+/// <summary>
+/// Tests the report of the busiest keys. The tests make so few calls that every operation is sampled.
+/// </summary>
 public sealed class TopTests
 {
     private static readonly KvTopOptions All = new() { Limit = 100, Window = TimeSpan.FromSeconds(30) };

@@ -11,16 +11,24 @@ using KvStore.Tests;
 
 namespace KvStore.Server.Tests.Encryption;
 
-/// <summary>Three nodes store the same marked data. Only the first one has a master key at first.</summary>
+/// <summary>
+/// Tests encryption at rest by writing recognizable strings (markers) to three nodes, and searching the nodes' files
+/// for them. Initially, only node 1 has a master key.
+/// </summary>
 public sealed partial class MarkerTests : IDisposable
 {
-    /// <summary>These keys exceed the memory of the key index.</summary>
+    /// <summary>The number of filler keys, which is enough to make the key index spill from memory to disk.</summary>
     private const int BulkKeys = 34_000;
 
-    /// <summary>An index entry stores a text with 1 added to each byte.</summary>
+    /// <summary>
+    /// An indexed field value, and its form in an index entry. The index encoding adds 1 to each byte of a string.
+    /// </summary>
     private const string IndexedField = "marked-field", IndexEntry = "nbslfe.gjfme";
 
-    /// <summary>At full size, the values fill one file of the record log, which the nodes then compress.</summary>
+    /// <summary>
+    /// The size of each filler value. In a full-size test run, the values fill one file of the record log, which the
+    /// nodes then compress.
+    /// </summary>
     private static readonly int BulkValueBytes = TestSize.Of(100, 2000);
     private static readonly bool FillsLogFile = BulkValueBytes == 2000;
 
@@ -48,7 +56,7 @@ public sealed partial class MarkerTests : IDisposable
         await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3, node => options[node.NodeId] =
             EtcdNode.WithLongTimeouts(node) with
             {
-                // The record store turns a relative path into an absolute one.
+                // Use a relative path, because encryption must still work after the record store has made it absolute.
                 DataDirectory = Path.GetRelativePath(".", node.DataDirectory), DataGroups = 2,
                 EncryptionKeyFile = node.NodeId == 1 ? _keyFile : "", EtcdPasswordsWithoutTls = true,
                 EtcdBcryptCost = 4, IndexMemoryMebibytes = 1, HistoryRevisionsKept = 100,
@@ -138,7 +146,10 @@ public sealed partial class MarkerTests : IDisposable
             is { Wanted.Count: 0 } found && found.Replicas.Any(replica => replica.Id == copy), "the copy votes");
     }
 
-    /// <summary>Returns each marker that was found, with the name of its file without the numbering.</summary>
+    /// <summary>
+    /// Searches all files under the directory for markers. Returns each match with the kind of its file, which is the
+    /// file name without numbers.
+    /// </summary>
     private static List<(string Kind, string Marker)> FindMarkers(string directory) =>
     [
         .. from path in Directory.GetFiles(directory, "*", SearchOption.AllDirectories)

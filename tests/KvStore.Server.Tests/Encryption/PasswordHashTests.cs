@@ -6,7 +6,10 @@ using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Encryption;
 
-/// <summary>The cluster's own users need TLS, which the nodes of <see cref="MarkerTests"/> do not use.</summary>
+/// <summary>
+/// Tests that encryption at rest covers the password hashes of cluster users. <see cref="MarkerTests"/> cannot check
+/// this, because cluster users require TLS and its nodes run without TLS.
+/// </summary>
 public sealed class PasswordHashTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new();

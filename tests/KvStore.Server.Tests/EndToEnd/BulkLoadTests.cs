@@ -45,8 +45,8 @@ public sealed class BulkLoadTests : IAsyncLifetime
         Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeAsync(range).CountAsync().AsTask()));
         Assert.True(await IsChargedAsync(() => client.Cluster.ReadRangeUnorderedAsync(range).CountAsync().AsTask()));
 
-        // Returns whether a transfer counts against the rate limit. The limit is so low that the charged bytes remain
-        // visible as debt until it is lifted.
+        // Returns whether a transfer counts against the rate limit. The limit is set so low that any bytes charged to
+        // it stay visible in limit.Debt until the limit is removed.
         async Task<bool> IsChargedAsync(Func<Task> start)
         {
             Assert.Equal(0, limit.Debt);
@@ -62,7 +62,10 @@ public sealed class BulkLoadTests : IAsyncLifetime
         }
     }
 
-    /// <summary>The client cannot reach the advertised address, so it makes unary calls to its endpoint.</summary>
+    /// <summary>
+    /// Connects as if through a load balancer. The client cannot reach the node's advertised address, so it falls back
+    /// to unary calls to the configured endpoint.
+    /// </summary>
     private Task<KvClient> ConnectThroughBalancerAsync(KvTransport transport)
     {
         var endpoint = _node.Endpoint.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);

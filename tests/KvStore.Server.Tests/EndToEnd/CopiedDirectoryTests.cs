@@ -53,10 +53,12 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await node.CrashAsync();
         Copy(node, copy);
         Copy(node, _copies[0]);
-        // The node continues at another address, and the copy is started at a third one.
+        // Restart node 3 from one copy at a new address, which simulates a legitimate move. The other copy is started
+        // later, at a third address, as the duplicate.
         Move(node, _copies[0]);
         await _copies[0].InitializeAsync();
-        // A node admits the process that connects first, so both nodes must have seen the moved one.
+        // A peer accepts whichever process first connects as node 3. Wait until both peers have seen the moved node, so
+        // that they will refuse the duplicate.
         await AwaitRunAsync(_nodes[0], of: 3, run: 2);
         await AwaitRunAsync(_nodes[1], of: 3, run: 2);
         await PutAsync(_nodes[..2], "second");
@@ -74,8 +76,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The two sides of the partition {1, 3} | {2, clone} run one after the other. To each side, this looks the same as
-    /// a network partition.
+    /// Simulates a partition with nodes 1 and 3 on one side, and node 2 and a clone of node 3 on the other. The test
+    /// runs the two sides one after the other, which neither side can distinguish from a network partition.
     /// </summary>
     [Fact]
     public async Task A_partition_between_a_node_and_its_clone_loses_no_acknowledged_write()
@@ -89,7 +91,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await AwaitRunAsync(_nodes[1], of: 3, run: 2);
         await using (var refused = await LaunchAsync(clone.Options)) await refused.Ended.WaitAsync(Patiently.Limit);
         foreach (var each in _nodes) await each.CrashAsync();
-        // Node 2 loses its record of node 3's starts. Only the clone's own record of having been refused now stops it.
+        // Delete node 2's record of node 3's starts, so that node 2 can no longer detect the clone. The clone must
+        // still refuse to serve, because its own data directory records that it was refused earlier.
         File.Delete(Path.Combine(_nodes[1].Options.DataDirectory, "PEER-RUNS"));
 
         List<string> acknowledged = ["key"];
@@ -121,7 +124,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
             Copy(node, copy);
             copy.Options = node.Options with { DataDirectory = copy.Options.DataDirectory };
         }
-        // Both clusters run without seeing each other.
+        // Run the original cluster and then its copy, so that each records a second start without seeing the other.
         foreach (var cluster in (SingleNode[][])[_nodes[..2], _copies[..2]])
         {
             await StartAsync(cluster);
@@ -177,8 +180,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Waits until <paramref name="witness"/> has recorded in its PEER-RUNS file that it has seen run number
-    /// <paramref name="run"/> of the node <paramref name="of"/>.
+    /// Waits until <paramref name="witness"/> has recorded in its PEER-RUNS file that it has seen the node with id
+    /// <paramref name="of"/> start for the <paramref name="run"/>-th time.
     /// </summary>
     private static Task AwaitRunAsync(SingleNode witness, int of, int run)
     {
@@ -189,7 +192,10 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
             $"run {run} of node {of} was seen");
     }
 
-    /// <summary>Gives a copy of node 3 the settings of that node, with its own directory and addresses.</summary>
+    /// <summary>
+    /// Configures <paramref name="home"/> to run as node 3. It gets the settings of <paramref name="node"/>, but keeps
+    /// its own data directory and addresses.
+    /// </summary>
     private static void Move(SingleNode node, SingleNode home) => home.Options = node.Options with
     {
         DataDirectory = home.Options.DataDirectory, ClientAddress = home.Options.ClientAddress,

@@ -6,7 +6,10 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Protobuf encodes a reply that has only default values as no bytes, which must survive forwarding.</summary>
+/// <summary>
+/// Tests that a node can forward empty replies. Protobuf encodes a message whose fields all have default values as zero
+/// bytes.
+/// </summary>
 public sealed class ForwardedCallTests
 {
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create<byte[]>(bytes => bytes, bytes => bytes);

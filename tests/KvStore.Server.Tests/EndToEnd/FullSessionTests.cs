@@ -26,7 +26,8 @@ public sealed class FullSessionTests(SingleNode node) : IClassFixture<SingleNode
              id++)
             request.Batches[0].Operations.Add(new Operation { Id = id, Get = new GetRequest { Key = key } });
 
-        // Writes until the node stops reading, which is assumed when a write stays pending during 100 other calls.
+        // Keep sending requests until the node stops reading the session. The test assumes that this has happened when
+        // a write is still pending after 100 unary calls.
         for (var written = Task.CompletedTask; written.IsCompleted;)
         {
             written = session.RequestStream.WriteAsync(request);

@@ -109,7 +109,8 @@ public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>
         try
         {
             await using var client = await small.ConnectAsync();
-            // The table has room for 4,096 leases.
+            // The lease table has room for only 4,096 leases, so these 4,200 puts would fill it if each left a lease
+            // behind.
             await Parallel.ForAsync(0, 4200, new ParallelOptions { MaxDegreeOfParallelism = 100 },
                 async (_, token) => await client.PutAsync("heartbeat", "alive", Hour, token));
             Assert.Equal([(await client.GetAsync("heartbeat"))!.Value.Lease],

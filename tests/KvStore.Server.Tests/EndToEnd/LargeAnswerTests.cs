@@ -117,7 +117,8 @@ public sealed class LargeAnswerTests(SingleNode node) : IClassFixture<SingleNode
             Route = await PutAsync("big/1", 1),
             Operations = { new Operation { Id = 1, Get = new GetRequest { Key = Text("big/1") } } },
         };
-        // Field 5 holds operations, so a varint with that field number is not an operation.
+        // Insert a varint field with number 5 between two operations. Operations also use field 5, but are
+        // length-delimited, so the node must not count the varint as an operation.
         var strange =
             Batch.Parser.ParseFrom(
                 [.. batch.ToByteArray(), 5 << 3, 0,

@@ -5,7 +5,9 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>The keys of a single lease reach the limit `LeaseMebibytesMax`.</summary>
+/// <summary>
+/// Tests what happens when the keys attached to a single lease reach the limit <c>LeaseMebibytesMax</c>.
+/// </summary>
 public sealed class LeaseTableLimitTests : IAsyncLifetime
 {
     private const int KeyBytes = 4000;

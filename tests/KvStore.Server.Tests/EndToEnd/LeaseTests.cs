@@ -8,13 +8,16 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Leases through the SDK and the API of a real node, over all its groups.</summary>
+/// <summary>
+/// Tests leases through the SDK and the gRPC API of a real node, with attached keys in all of the node's groups.
+/// </summary>
 public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
     /// <summary>One key in each range of the default keyspace. The ranges are in several groups.</summary>
     private static readonly string[] Keys = ["a", "h", "o", "u"];
     /// <summary>
-    /// Longer than any stall of the test machine. A client whose clock is advanced still renews such a lease.
+    /// The TTL is longer than any stall of the test machine, so leases never expire by accident. Tests trigger a
+    /// renewal by advancing the client's clock.
     /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromHours(3);
     private static readonly TimeSpan RenewedAfter = TimeToLive / 3;
@@ -40,8 +43,8 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
         Assert.Equal(Keys.Select(key => $"{key}-live"), status.Keys.Select(key => key.Key.ToString()).Order());
         Assert.Contains(lease.Id, await ToListAsync(Client.Leases.ListAsync()));
 
-        // Keep renewing until more than twice the TTL has passed on the client's clock, and until the lease's deadline
-        // on the node, which runs in real time, is later than that of the original grant.
+        // Keep renewing until two conditions hold. First, more than twice the TTL has passed on the client's simulated
+        // clock. Second, the node, which runs in real time, has extended the lease beyond its original deadline.
         var renewals = 0;
         await Patiently.UntilAsync(async () =>
         {

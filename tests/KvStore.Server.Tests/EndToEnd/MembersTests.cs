@@ -29,7 +29,7 @@ public sealed class MembersTests
             Assert.Equal($"{i}", (await client.GetAsync($"{(char)('a' + (i % 26))}{i}"))?.ValueText);
         await Assert.ThrowsAsync<KvNotFoundException>(() => client.Cluster.DrainNodeAsync(2));
 
-        // A client that knows only the old address is redirected to the cluster.
+        // A client that knows only the removed node's address is redirected to the remaining node.
         await using var late = await SingleNode.ConnectAsync([nodes.Endpoints[1]]);
         await MapAsync(late, map => map.Nodes is [{ Id: 1 }], "the node that has left knows the others");
     }

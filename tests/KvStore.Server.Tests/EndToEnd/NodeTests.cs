@@ -75,8 +75,8 @@ public sealed class NodeTests
         Assert.True(await observed.ResponseStream.MoveNext(CancellationToken.None));
         var ends = new[] { EndOfAsync(session.ResponseStream), EndOfAsync(observed.ResponseStream) };
         await node.DisposeAsync();
-        // A client that has not read the status before the connection closes never receives it. The standard gRPC
-        // client then reports INTERNAL.
+        // Accept INTERNAL as well as UNAVAILABLE. If the connection closes before the client has read the final status,
+        // the standard gRPC client reports INTERNAL.
         Assert.All(await Task.WhenAll(ends),
             end => Assert.True(
                 end is { StatusCode: StatusCode.Unavailable }

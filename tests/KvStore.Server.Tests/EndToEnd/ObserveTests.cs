@@ -13,7 +13,7 @@ public sealed class ObserveTests
     [Fact]
     public async Task Each_node_tells_of_an_election_with_or_without_a_replica_of_it()
     {
-        // Each group has one replica, so one of the two nodes always lacks it.
+        // Each group has one replica, so one of the two nodes has no replica of the election's group.
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 1);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await using var leadership = await client.Elections.CampaignAsync("relayed", "first");

@@ -44,8 +44,8 @@ public sealed class OpenFilesTests
             }
 
             await node.SaysAsync("ClientAddress: the limit of 226 connections is reached, ");
-            // On the peer port, the oldest connection without a handshake is closed to make room, so no new connection
-            // is refused.
+            // Only the client port logs that its limit is reached. The peer port refuses no connection, because it
+            // makes room by closing the oldest connection that has not completed its handshake.
             var value = new byte[512 << 10];
             for (var i = 0; i < 16; i++) await client.PutAsync("a", value);
             using var http = new HttpClient();

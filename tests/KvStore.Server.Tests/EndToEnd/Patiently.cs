@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Waits for a condition. The time limit only keeps a faulty product from hanging the test run.</summary>
+/// <summary>
+/// Waits for a condition by polling. The time limit is generous, because it only keeps a bug from hanging the test run.
+/// </summary>
 internal static class Patiently
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -24,7 +26,7 @@ internal static class Patiently
         {
             var waited = Stopwatch.GetElapsedTime(begin);
             if (waited > Limit) throw new TimeoutException($"Timed out waiting until {what}.");
-            // A condition often calls a node, so a long wait polls less often.
+            // Poll less often as the wait gets longer, because evaluating the condition often makes a call to a node.
             await Task.Delay(Math.Clamp((int)waited.TotalMilliseconds / 20, PollMillisecondsMin, PollMillisecondsMax));
         }
     }

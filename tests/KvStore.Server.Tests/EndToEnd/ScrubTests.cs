@@ -10,7 +10,8 @@ public sealed class ScrubTests
         await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await client.PutAsync("a", "a value to corrupt");
-        // The replica that is copied from the others has the record on disk, not only in memory.
+        // Rebuild node 3's replica from the other nodes. The rebuild writes the record to disk, where the test can
+        // corrupt it. Otherwise, the record might be only in memory.
         var group = (await client.Cluster.MapAsync()).Ranges
             .Single(range => range.Keyspace == "default" && range.Keys.Start.Memory.IsEmpty).Group;
         var copy = await client.Cluster.ReseedReplicaAsync(3, group);

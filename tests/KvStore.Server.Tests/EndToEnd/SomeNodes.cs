@@ -37,7 +37,7 @@ public sealed class SomeNodes : IAsyncDisposable
             NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = replicas,
             // Tests rely on the initial placement, and balancing would add groups while they run.
             BalanceNewCluster = false,
-            // A background pass could repair a corrupt file before a test has verified it.
+            // Disable background scrubbing, which could repair a corrupt file before a test has checked it.
             ScrubIntervalSeconds = 0,
             // Long timeouts keep a busy machine from causing elections.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,

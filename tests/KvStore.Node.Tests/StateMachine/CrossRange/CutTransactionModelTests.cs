@@ -87,7 +87,7 @@ public sealed class CutTransactionModelTests
             }
             catch (TransactionRefusedException)
             {
-                // The transaction has no key, or writes a key twice.
+                // The random transaction is invalid, because it has no key or writes a key twice. Generate another.
                 continue;
             }
         }

@@ -56,7 +56,7 @@ internal sealed class GroupSet : IDisposable
         return this[group].Apply(command).Single();
     }
 
-    /// <summary>Applies a plain command in the range of the key.</summary>
+    /// <summary>Applies a single-range command to the range that contains the key.</summary>
     public CommandResult Write(string key, Command command) => this[RangeOf(key).Group.Value]
         .Apply(new RangeCommands { Route = RouteOf(key), Commands = { command } }).Single();
 
@@ -115,7 +115,8 @@ internal sealed class GroupSet : IDisposable
             Steps.Decide(new RangeRoute(Plan.FirstRange.Id, Epoch), session, 1, sequence, fence, second));
 
         /// <summary>
-        /// Finishes the parts in all groups except the coordinator, and then makes the coordinator forget the commit.
+        /// Delivers the decision to every participant other than the coordinator group, and then deletes the
+        /// coordinator's commit record.
         /// </summary>
         public void Finish(CommandResult decided)
         {

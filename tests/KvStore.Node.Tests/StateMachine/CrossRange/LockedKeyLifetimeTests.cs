@@ -7,7 +7,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.CrossRange;
 
-/// <summary>Leases and TTLs change nothing under a key lock, and never make Finish fail.</summary>
+/// <summary>
+/// Tests that the expiry of a lease or TTL does not change a key that a prepared transaction has locked, and never
+/// makes the transaction's Finish step fail.
+/// </summary>
 public sealed class LockedKeyLifetimeTests : IDisposable
 {
     private static readonly GroupCommand Advance = new() { AdvanceLeases = new AdvanceLeases() };

@@ -7,7 +7,10 @@ using Revision = KvStore.Storage.Engine.Revision;
 
 namespace KvStore.Node.Tests.StateMachine.CrossRange;
 
-/// <summary>All writes of a transaction have one timestamp, never before that of a write it depends on.</summary>
+/// <summary>
+/// Tests that all writes of a cross-range transaction get the same timestamp, and that this timestamp is never earlier
+/// than any write that the transaction depends on.
+/// </summary>
 public sealed class TransactionDateTests : IDisposable
 {
     private readonly GroupSet _set = new(("", 1), ("g", 1), ("n", 2));

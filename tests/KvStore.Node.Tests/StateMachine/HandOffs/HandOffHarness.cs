@@ -77,7 +77,10 @@ internal sealed class HandOffHarness : IDisposable
         CompactRange = new() { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = revision.Value },
     });
 
-    /// <summary>Begins to hand off the range of the key, or the part of it on one side of the key.</summary>
+    /// <summary>
+    /// Begins to move the range that contains the key to the target group. If <paramref name="part"/> selects the upper
+    /// or lower part, the range is split at the key and only that part moves.
+    /// </summary>
     public HandOff Begin(string key, ulong target, HandOffPart part = HandOffPart.Whole) => Begun(new()
     {
         BeginHandOff = new()

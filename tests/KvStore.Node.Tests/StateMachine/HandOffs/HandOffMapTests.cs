@@ -10,7 +10,9 @@ public sealed class HandOffMapTests : IDisposable
 {
     private readonly HandOffHarness _cluster = new();
 
-    /// <summary>Groups 1, 2 and 3 have the ranges 7, 9 and 10, which meet at "m" and "t".</summary>
+    /// <summary>
+    /// Splits the keyspace at "m" and "t", so that groups 1, 2 and 3 own the ranges 7, 9 and 10 respectively.
+    /// </summary>
     public HandOffMapTests()
     {
         _cluster.Move("m", 2, HandOffPart.Upper);

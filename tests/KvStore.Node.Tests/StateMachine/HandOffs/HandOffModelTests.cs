@@ -134,7 +134,8 @@ public sealed class HandOffModelTests
             if (_answers.Count == 0) return;
             var (key, session, sequence, first, merges) = _answers[random.Next(_answers.Count)];
             var result = cluster.Write(key, GroupHarness.Increment(key, 1), session, sequence);
-            // Only a merge with a range for which the session is not valid can make the session expire.
+            // The session may be reported as expired only if a merge has happened since the original write. A merge has
+            // that effect when the session is not valid for the other range.
             if (result.Status == CommandStatus.SessionExpired) Assert.True(merges < _merges);
             else if (result.Status != CommandStatus.EpochNotMatch) Assert.Equal(first, result);
         }

@@ -12,7 +12,8 @@ using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 /// <summary>
-/// Covers the range properties that hand-offs preserve at cluster version 4, and must still discard at version 3.
+/// Tests the range properties that a split, move or merge preserves at cluster version 4. At version 3, these
+/// operations must still discard the properties.
 /// </summary>
 public sealed class RangePropertiesTests : IDisposable
 {

@@ -8,7 +8,8 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 /// <summary>
-/// Tests what happens to the revisions that a merge has skipped when the range is later split and merged again.
+/// A merge can make a range's revision jump ahead. These tests check how the skipped revisions are treated when the
+/// range is later split and merged again.
 /// </summary>
 public sealed class RepeatedMergeTests : IDisposable
 {

@@ -11,7 +11,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.Refusals;
 
-/// <summary>Replicas of different releases compare these hashes, so the expected values must never change.</summary>
+/// <summary>
+/// Pins the state hash that results from refused commands. Replicas of different releases compare their hashes, so the
+/// expected values must never change.
+/// </summary>
 public sealed class RefusalHashTests
 {
     [Theory]

@@ -59,7 +59,8 @@ public sealed class RefusalTests
         }
         group.InstallOwnSnapshot();
 
-        // A new leader may not have learned of the upgrade yet.
+        // Retry both writes at each cluster version. Version 4 comes last, to simulate a new leader that has not yet
+        // learned of the upgrade.
         foreach (var version in new uint[] { 5, 4 })
         {
             group.Version = version;

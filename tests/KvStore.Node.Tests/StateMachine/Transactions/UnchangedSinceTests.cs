@@ -66,7 +66,8 @@ public sealed class UnchangedSinceTests : IDisposable
     }
 
     /// <summary>
-    /// An open reader makes one replica keep tombstones in its index that the other replica has already dropped.
+    /// The snapshot that stays open on the second replica makes it keep tombstones that the first replica has compacted
+    /// away. Both replicas must still return the same answer and count the same number of steps.
     /// </summary>
     [Fact]
     public void It_agrees_with_a_list_of_writes_and_counts_the_same_steps_on_every_replica()

@@ -21,7 +21,10 @@ internal static class Update
     public static TransactionOperation On(this AtomicUpdate update, string key) =>
         new() { Put = new() { Key = Bytes(key), Update = update } };
 
-    /// <summary>Returns the new value, or an exclamation mark with the reason and the detail of the refusal.</summary>
+    /// <summary>
+    /// Applies the update to a stored value, and returns the new value. If the update is refused, returns "!REASON
+    /// DETAIL", such as "!OutOfBounds 9".
+    /// </summary>
     public static string ApplyTo(this AtomicUpdate update, string? stored)
     {
         try

@@ -4,7 +4,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.Updates;
 
-/// <summary>The exact results of updates. They are replicated state, so no expectation here may ever change.</summary>
+/// <summary>
+/// Pins the exact results of atomic updates. Replicas of all releases must compute the same results, so the expected
+/// values must never change.
+/// </summary>
 public sealed class UpdateGoldenTests
 {
     [Theory]
@@ -38,7 +41,7 @@ public sealed class UpdateGoldenTests
             new AtomicUpdate { Increment = new() { Delta = 1, Label = Bytes("a ") } }.ApplyTo(stored));
     }
 
-    /// <summary>Single quotes stand for double quotes.</summary>
+    /// <summary>For readability, the test cases write JSON with single quotes in place of double quotes.</summary>
     [Theory]
     [InlineData(@" { 'z' : 1.10e+400, '\u0061' : 1 , 'é':'\/' } ", "{'op':'replace','path':'/a','value': [ 2 ] }",
         @" { 'z' : 1.10e+400, '\u0061' : [ 2 ] , 'é':'\/' } ")]

@@ -7,7 +7,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.Updates;
 
-/// <summary>The time and memory of updates are proportional to the bytes that their limits count.</summary>
+/// <summary>
+/// Tests that the time and memory of an atomic update are proportional to the bytes that it counts against
+/// <c>UpdateLimits.ProcessedBytesMax</c>, whatever the shape of the JSON document.
+/// </summary>
 public sealed class UpdateWorkTests
 {
     private const int Size = 1_000_000;

@@ -6,7 +6,10 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.StateMachine.Updates;
 
-/// <summary>From cluster version 6 on, results name the invisible bytes that keep a value from being parsed.</summary>
+/// <summary>
+/// Tests that, from cluster version 6 on, the error for an unparsable value names its invisible cause, such as a
+/// trailing newline or a byte order mark.
+/// </summary>
 public sealed class ValueFlawTests
 {
     [Theory]

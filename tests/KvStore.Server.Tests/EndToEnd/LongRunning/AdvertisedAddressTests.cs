@@ -7,7 +7,7 @@ using KvStore.Server.Configuration;
 
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
-/// <summary>The addresses that a cluster advertises do not lead the client to that cluster.</summary>
+/// <summary>Tests clients that cannot reach a cluster at the addresses that its nodes advertise.</summary>
 public sealed class AdvertisedAddressTests : IAsyncLifetime
 {
     private static readonly string[] KeysOfAllRanges = ["a", "h", "o", "u"];

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
 /// <summary>
-/// Two nodes with TLS and the default lifetimes, whose clocks a test moves ahead together with those of their clients.
-/// Certificates are valid for an hour and are renewed as an operator would renew them.
+/// Two nodes with TLS and default expiry settings. A test ages the cluster by advancing the clocks of the nodes and
+/// their clients together. Certificates are valid for an hour, and are renewed by replacing their files.
 /// </summary>
 internal sealed class AgeingCluster : IAsyncDisposable
 {
@@ -54,7 +54,8 @@ internal sealed class AgeingCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates a client of the administrator, with the certificate if there is no password. It connects on first use.
+    /// Creates a client for the user root, which connects on first use. The client signs in with the password, or uses
+    /// root's certificate if the password is null.
     /// </summary>
     public KvClient CreateClient(string? password)
     {
@@ -103,7 +104,8 @@ internal sealed class AgeingCluster : IAsyncDisposable
         foreach (var node in (int[])[1, 2])
             _authority.Make($"node-{node}", $"kvstore://test/node/{node}", until: now + CertificateLife);
         _certificate = _authority.Make("root", "kvstore://test/client/root", until: now + CertificateLife);
-        // New files are accepted when two consecutive checks find the same content.
+        // Check the certificate files twice, because they are reloaded only after two consecutive checks have found the
+        // same content.
         for (var check = 0; check < 2; check++)
         {
             foreach (var server in _servers) server.Tls!.Look();

@@ -8,8 +8,9 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
 /// <summary>
-/// Two clients, one with a password and one with a certificate, outlive several lifetimes of client sessions, sign-in
-/// tokens, leases, history and certificates. A retention hold outlives the history that it keeps.
+/// Tests that two clients, one with a password and one with a certificate, keep working across several lifetimes of
+/// client sessions, sign-in tokens, leases, history and certificates. A retention hold must also keep history beyond
+/// the normal retention time.
 /// </summary>
 public sealed class AgeingTests : IAsyncLifetime
 {
@@ -31,7 +32,8 @@ public sealed class AgeingTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Writes_watches_locks_and_retention_holds_outlive_every_timer(bool isBusy)
     {
-        // A busy client writes before its session expires after ten minutes. An idle one only renews its lease.
+        // A client session expires after ten minutes without a write. A busy client writes every 9 minutes and keeps
+        // its session. An idle client only renews its lease, every 21 minutes.
         var step = TimeSpan.FromMinutes(isBusy ? 9 : 21);
         await using var plain = await AgeingClient.StartAsync(_cluster.CreateClient(password: null), "a");
         await using var held = await AgeingClient.StartAsync(_cluster.CreateClient(AgeingCluster.Password), "u");

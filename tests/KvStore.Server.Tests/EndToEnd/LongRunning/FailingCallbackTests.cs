@@ -46,7 +46,8 @@ public sealed class FailingCallbackTests(SingleNode node) : IClassFixture<Single
             new KvClientOptions { LoggerFactory = log, Timeout = Patiently.Limit, TimeProvider = clock });
         await using var lease = await client.Leases.GrantAsync(TimeSpan.FromHours(1));
         await using var registration = lease.Lost.Register(() => throw new FormatException("The callback is broken."));
-        // Advancing the clock also starts a renewal, which could succeed before the expiry timer has fired.
+        // Revoke the lease first, so that it is certain to be lost. Advancing the clock also starts a renewal, which
+        // could otherwise succeed before the expiry timer fires.
         await using (var other = await node.ConnectAsync()) await other.Leases.RevokeAsync(lease.Id);
         clock.Advance(TimeSpan.FromHours(1));
         await Task.Run(() => log.Await("registration on the Lost token"));

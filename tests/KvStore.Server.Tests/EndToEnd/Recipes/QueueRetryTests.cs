@@ -90,7 +90,7 @@ public sealed class QueueRetryTests(SingleNode node) : IAsyncLifetime
         List<KvWorkItem> stale = [];
         for (var attempt = 1; attempt <= 3; attempt++)
         {
-            // Workers with different lock options share no lease.
+            // Use different lock options for each attempt, so that each attempt gets its own lease.
             stale.Add((await _queue.TryTakeAsync(RecipeNode.Long with { Value = $"{attempt}" }))!);
             await RecipeNode.RevokeAsync(_client, $"queue/{_name}/jobs/{id}");
         }

@@ -18,7 +18,8 @@ public sealed class RecipeNode : ICollectionFixture<SingleNode>
     public static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(3) };
 
     /// <summary>
-    /// After this time a client renews a <see cref="Long"/> lease and learns that it has been revoked.
+    /// The time after which a client renews a lease with the <see cref="Long"/> options. Tests advance the client's
+    /// clock by this time to make the client notice a revocation.
     /// </summary>
     public static readonly TimeSpan LongRenewedAfter = Long.TimeToLive / 3;
 

@@ -1,8 +1,8 @@
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
 /// <summary>
-/// Checks that RecipeSnippets has copies of the snippets in docs/guide/recipes.md, and that these behave as the page
-/// describes.
+/// Checks that <c>RecipeSnippets</c> contains a copy of each code snippet in docs/guide/recipes.md, and that the
+/// snippets behave as that page describes.
 /// </summary>
 [Collection(RecipeNode.Name)]
 public sealed class RecipePageTests(SingleNode node)

@@ -76,7 +76,8 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         }
         Assert.Equal(["a", "b"], completed.Order());
 
-        // The job's start was not recorded, so only the fencing token can reveal that the worker has lost the job.
+        // The disk is full, so the queue cannot record that a worker has taken the job. Only the fencing token can then
+        // reveal that the worker has lost the job's lock.
         var lost = await queue.TakeAsync(RecipeNode.Long);
         await RecipeNode.RevokeAsync(_client, $"queue/q/jobs/{lost.Id}");
         await Assert.ThrowsAsync<KvFencedException>(() => lost.CompleteAsync());
@@ -199,7 +200,8 @@ public sealed class RefusedWriteTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Signals when a timer is set for longer than the retry backoff of calls, but shorter than their timeouts.
+    /// Detects a slow retry. <c>Slow</c> completes when the client sets a timer for 300 to 990 ms, which is longer than
+    /// the normal retry backoff of a call but shorter than a call's timeout.
     /// </summary>
     private sealed class RecordedPauses : TimeProvider
     {

@@ -37,7 +37,9 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
         Assert.Equal(0, await _client.CountAsync($"scheduler/{_scheduler.Name}/"));
     }
 
-    /// <summary>Berlin skips 02:30 on 31 March 2030, and has it twice on 27 October.</summary>
+    /// <summary>
+    /// In Berlin, daylight saving time skips 02:30 on 31 March 2030, and makes 02:30 occur twice on 27 October 2030.
+    /// </summary>
     [Theory]
     [InlineData("30 2 * * *", "2030-03-31T05:00Z", "2030-03-31T01:00Z")]
     [InlineData("30 2 * * *", "2030-10-27T05:00Z", "2030-10-27T00:30Z")]

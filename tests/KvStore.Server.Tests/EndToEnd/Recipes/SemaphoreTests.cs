@@ -37,7 +37,8 @@ public sealed class SemaphoreTests(SingleNode node)
     {
         await using var client = await node.ConnectAsync();
         var semaphore = new KvSemaphore(client, "gate", 9);
-        // Simulate a waiting caller, which holds the lock "gate" in every SDK release.
+        // Simulate a waiting caller by taking the semaphore's "gate" lock. In every SDK release, waiters queue on that
+        // lock and the first waiter holds it.
         var gate = await client.Locks.AcquireAsync("semaphore/gate/gate", RecipeNode.Long);
         var permits = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => semaphore.AcquireAsync(RecipeNode.Long)))
             .WaitAsync(RecipeNode.TimeLimit);

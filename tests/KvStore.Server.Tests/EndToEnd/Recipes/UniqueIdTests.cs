@@ -42,8 +42,8 @@ public sealed class UniqueIdTests(SingleNode node)
         clock.Advance(RecipeNode.LongRenewedAfter);
         var second = await b.NextAsync();
         Assert.True(KvUniqueIds.TimeOf(second) - KvUniqueIds.TimeOf(first) >= TimeSpan.FromSeconds(9));
-        // The first generator has lost its worker number. Once its reserved time is used up, it issues no ids until it
-        // has a number again.
+        // Generator a has lost its worker number to b. It may use up the timestamps that it had already reserved, but
+        // must then fail until it gets a worker number again.
         await Assert.ThrowsAsync<KvResourceExhaustedException>(
             async () => { while (true) Assert.InRange(await a.NextAsync(), first + 1, second - 1); });
         await b.DisposeAsync();
