@@ -59,7 +59,8 @@ locking_checkout() {
 # compile ARGUMENT...: runs dotnet without analyzers and prints each finished project. The full output goes to $log.
 compile() {
   local began=$SECONDS line runner=locking_checkout
-  [ "$1" = build ] || runner=command # Publishing has its own intermediate folders.
+  # Only `dotnet build` needs the checkout lock. `dotnet publish` keeps its intermediate files in artifacts/publishing.
+  [ "$1" = build ] || runner=command
   $runner dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
     case $line in
       *"Determining projects to restore"*) echo "  restoring packages" ;;

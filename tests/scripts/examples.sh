@@ -75,7 +75,7 @@ while read -r example; do
     "kvctl cert revoke "*) secured "rm -r certs && ln -s .kvstore/certs . && kvctl cert create client app && $example" ;;
     "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) secured "$example" ;;
     "kvctl kubernetes "*) continue ;; # These run only in pods, which chart.sh tests.
-    "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster, which the drill in manual.sh has.
+    "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster. manual.sh starts one when it runs the commands in docs/operating/standby.md.
     "kvctl queue "*) run "kvctl put queue/mails/sequence 0"; run "$example" ;;
     "kvctl watch "*) written "$example" ;;
     "kvctl elect leader "*) interrupted "kvctl elect scheduler somebody" run "$example" ;;

@@ -313,7 +313,8 @@ public class MemberTests
         cluster.RunUntil(
             () => cluster.Map.Find(Group)!.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) == 4, MoveTime,
             () => Describe(cluster));
-        // A new leader also must not consider a replica dead before that replica has had time to respond.
+        // Transfer leadership, and for 400 ms drop the heartbeat responses of the replica that is being moved. The new
+        // leader must not treat that replica as dead and remove it before it has had time to respond.
         cluster.WaitForLeaderOf(Group).Node.TransferLeadership(Group, to);
         cluster.Network.Filter = (from, _, frame) => from != others[0].Node
             || frame.Messages.All(message => (MessageKind)message.Kind != MessageKind.HeartbeatResponse);

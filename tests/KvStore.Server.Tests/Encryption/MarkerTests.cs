@@ -137,7 +137,10 @@ public sealed partial class MarkerTests : IDisposable
         }
     }
 
-    /// <summary>Moves a few marked keys to the other group, and copies that group to node 1.</summary>
+    /// <summary>
+    /// Splits a range, which moves a few keys that contain markers to another Raft group. Then rebuilds node 1's
+    /// replica of that group from the other replicas, and waits for the rebuild to finish.
+    /// </summary>
     private static async Task CopyAndMoveAsync(KvClient client)
     {
         var group = (await client.Cluster.SplitRangeAsync(KeyOf("session")))[^1].Group;

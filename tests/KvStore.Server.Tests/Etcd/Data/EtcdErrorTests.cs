@@ -145,7 +145,8 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
             var error = await Assert.ThrowsAsync<RpcException>(
                 () => new KV.KVClient(channel).PutAsync(new PutRequest { Key = Bytes("a") }).ResponseAsync);
             disk.GoOn();
-            // If the machine stalls, the leader may step down because of its stalled disk before the write arrives.
+            // On a slow machine, the stalled disk may make the leader step down before the write arrives. The write is
+            // then refused with a known outcome, so etcd's timeout message is expected only if the outcome is unknown.
             var isUnknown = Requests.Errors.Of(error)!.OutcomeUnknown;
             Assert.Equal(StatusCode.Unavailable, error.StatusCode);
             if (isUnknown) Assert.Equal("etcdserver: request timed out", error.Status.Detail);
