@@ -22,9 +22,9 @@ write() {
   ctl "$1" user grant-role "$2" "$2"
 } >/dev/null
 
-# check WHEN ENDPOINTS ENDPOINTS USER...: compares the two stores at every revision, and checks that each user can read
+# compare WHEN ENDPOINTS ENDPOINTS USER...: compares the two stores at every revision, and checks that each user can read
 # but not write in the second store. WHEN describes the step in error messages.
-check() {
+compare() {
   local user
   expect_same "$1" "$2" "$3" $(seq "$(revision_of "$2")")
   for user in "${@:4}"; do
@@ -46,15 +46,15 @@ export ETCDCTL_USER=root:secret
 
 ctl "$first" snapshot save etcd.db >save.log 2>&1
 "$kvctl" etcd restore etcd.db >restore.log 2>&1 || { cat restore.log; fail "KvStore does not accept etcd's snapshot"; }
-check "after the restore into KvStore" "$first" "$endpoints" old before
+compare "after the restore into KvStore" "$first" "$endpoints" old before
 
 for store in "$first" "$endpoints"; do write "$store" after; ctl "$store" compaction 8 >/dev/null; done
-check "after further writes" "$first" "$endpoints" after
+compare "after further writes" "$first" "$endpoints" after
 ctl "$endpoints" put own value --lease "$(ctl "$endpoints" lease grant 7200 | cut -d ' ' -f 2)" >/dev/null
 
 ctl "${endpoints##*,}" snapshot save kvstore.db >save.log 2>&1
 start_etcd second $((base_port + 5)) kvstore.db
-check "after the restore into etcd" "$endpoints" "$second" old before after
+compare "after the restore into etcd" "$endpoints" "$second" old before after
 for store in "$endpoints" "$second"; do write "$store" last; done
-check "after writes to the restored etcd" "$endpoints" "$second" last
+compare "after writes to the restored etcd" "$endpoints" "$second" last
 echo "= etcd $etcd_version, $(revision_of "$second") revisions compared at 4 steps"

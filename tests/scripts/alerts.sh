@@ -6,6 +6,7 @@
 # monitoring/alerts.test.yml covers the alerts for corrupt replicas, slowly applied entries and mixed versions.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
 for program in prometheus strace curl; do
   command -v $program >/dev/null || { echo "skipped alerts: $program is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
@@ -44,25 +45,19 @@ ask() { curl -sG http://127.0.0.1:9090/api/v1/query --data-urlencode "query=$1";
 firing() { ask 'ALERTS{alertstate="firing"}' | grep -oE '"alertname":"[A-Za-z]+"' | cut -d'"' -f4 | sort -u; }
 fires() { grep -qx "$1" <<<"$(firing)"; }
 ends() { ! fires "$1"; }
-# until_so COMMAND…: retries the command until it succeeds. The time limit only prevents a hang.
-until_so() {
-  local begin=$SECONDS
-  until "$@"; do
-    [ $((SECONDS - begin)) -lt 90 ] || { echo "not within 90 s: $*. Firing are: $(firing | tr '\n' ' ')"; exit 1; }
-    read -rt 0.5 <> <(:) || true
-  done
-}
+diagnose() { echo "These alerts are firing:"; firing; }
+retry_seconds=0.5
 # fault WHAT ALERT…: waits until the alerts fire. The next call of `over` waits until they resolve.
 alerts=""
 fault() {
   local what=$1 begin=$SECONDS alert; shift
-  for alert in "$@"; do until_so fires "$alert"; done
+  for alert in "$@"; do within 90 fires "$alert"; done
   alerts="$alerts $*"
   echo "= $what: after $((SECONDS - begin)) s $*"
 }
 over() {
   local begin=$SECONDS alert
-  for alert in $alerts; do until_so ends "$alert"; done
+  for alert in $alerts; do within 90 ends "$alert"; done
   alerts=""
   echo "= $1: after $((SECONDS - begin)) s they have ended"
 }
@@ -72,8 +67,8 @@ sees_all() { ask 'sum(kvstore_ready)' | grep -q '"3"'; }
 start_prometheus() {
   sed "s/5s/1s/; s|\.\./\.\./\.kvstore|$disk/cluster|" "$root/config/prometheus/$1.yml" >"$home/$1.yml"
   prometheus --config.file="$home/$1.yml" --storage.tsdb.path="$home/tsdb-$1" --web.listen-address=127.0.0.1:9090 >"$home/prometheus.log" 2>&1 & prometheus=$!
-  until_so sees_all
-  [ -z "$(firing)" ] || { echo "without a fault there fire: $(firing)"; exit 1; }
+  within 90 sees_all
+  [ -z "$(firing)" ] || fail "alerts fire without a fault"
 }
 start_prometheus prometheus
 # A background load writes continuously.
@@ -144,7 +139,7 @@ over "it is renewed"
 start_backup() { "$kvctl" backup run "$home/backups" --every 1s >"$home/saved" 2>>"$home/backup.log" & backup=$!; }
 overwrite() { "$kvctl" bench put --keys 1 --callers 1 --value-bytes 2000 --operations "$1" >>"$home/load.log" 2>&1; }
 start_backup
-until_so test -s "$home/saved"
+within 90 test -s "$home/saved"
 { kill -9 $backup; wait $backup; } 2>/dev/null || true
 fault "the backup is killed" KvStoreBackupBehind KvStoreBackupStopped
 overwrite 400

@@ -5,12 +5,13 @@
 # backup began.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 command -v zstdcat >/dev/null || { echo "skipped backup: zstdcat is not installed"; exit 0; }
 build_product
 claim_cluster
 cd "$directory"
 trap '"$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
-fail() { echo "$1"; cat "$directory/err"; exit 1; }
+diagnose() { cat "$directory/err"; }
 
 # numbers FILE: prints the distinct round numbers of each range in a backup. A key's first letter identifies its range.
 numbers() { sed -E 's/.*"key":"(.)[^"]*","value":"([0-9]+) .*/\1 \2/' "$1" | sort -u -k1,1 -k2,2n; }

@@ -8,6 +8,7 @@
 #   --install       only install Kubernetes and Helm from conda-forge
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}
 helm_version=4.2.0
 helm_home=$cache/helm-$helm_version
@@ -21,7 +22,7 @@ case "$*" in "" | --full | --cert-manager | --failover | --install) ;; *) sed -n
 if ! "$kubernetes" --installed || [ ! -x "$helm_home/bin/helm" ]; then
   command -v micromamba >/dev/null || skip "Kubernetes and Helm are installed from conda-forge with micromamba, which is not on the PATH"
   if [ "$*" != --install ]; then
-    [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || { echo "Kubernetes or Helm is missing"; exit 1; }
+    [ "${KVSTORE_REQUIRE_INTEROP:-}" != 1 ] || fail "Kubernetes or Helm is missing"
     skip "Kubernetes or Helm is missing (tests/scripts/chart.sh --install)"
   fi
   "$kubernetes" --install
@@ -129,7 +130,7 @@ END
     --service-account-key-file "$key" --service-account-signing-key-file "$key"
   local api_server=$! controller=(--kubeconfig "$config" --secure-port 0 --leader-elect=false --kube-api-qps 200 --kube-api-burst 400)
   until kubectl --kubeconfig "$config" get --raw /readyz >/dev/null 2>&1; do
-    kill -0 $api_server && [ $SECONDS -lt 600 ] || { echo "The API server did not start."; exit 1; }
+    kill -0 $api_server && [ $SECONDS -lt 600 ] || fail "The API server did not start."
     sleep 0.5
   done
   start "kube-scheduler-$1" "$kubernetes_home/bin/kube-scheduler" "${controller[@]}"

@@ -4,6 +4,7 @@
 # mapped ports, also when the volume was created with other addresses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 for program in ip nft unshare chroot curl xz; do
   command -v $program >/dev/null || { echo "skipped container: $program is missing"; exit 0; }
 done
@@ -14,8 +15,7 @@ if [ -z "${KVSTORE_IN_CONTAINER_TEST:-}" ]; then
   exec unshare --mount --net --propagation private bash "$0"
 fi
 unset KVSTORE_IN_CONTAINER_TEST KVSTORE_SERVER
-fail() { echo "$*"; cat "$home/log"; exit 1; }
-same() { [ "$1" = "$2" ] || fail "expected '$2', got '$1'"; }
+diagnose() { cat "$home/log"; }
 
 # The script reads the last stage of the Dockerfile, whose base image sets APP_UID.
 export APP_UID=1654
@@ -24,7 +24,7 @@ instruction() { sed -n "s/^$1 //p" <<<"$stage"; }
 mapfile -t environment < <(instruction ENV | xargs -n 1)
 user=$(instruction USER | sed "s/\$APP_UID/$APP_UID/")
 mapfile -t entry < <(instruction ENTRYPOINT | tr -d '[]"' | tr ',' '\n' | sed 's/^ *//')
-[ ${#environment[@]} -gt 0 ] && [ -n "$user" ] && [ ${#entry[@]} -gt 0 ] || { echo "the Dockerfile has no ENV, USER or ENTRYPOINT"; exit 1; }
+[ ${#environment[@]} -gt 0 ] && [ -n "$user" ] && [ ${#entry[@]} -gt 0 ] || fail "the Dockerfile has no ENV, USER or ENTRYPOINT"
 
 # The image consists of this machine's system directories and the results of COPY and RUN in the last stage.
 home=$(mktemp -d) image=$home/image

@@ -3,6 +3,7 @@
 # read from the golden file Help.txt, which HelpTests compares with the real help.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 build_product
 claim_cluster
 # Put a kvctl wrapper on the PATH, because the examples call `kvctl` by name, also from subshells. The wrapper adds
@@ -21,7 +22,7 @@ export KVSTORE_WalSegmentMebibytes=8
 count=0
 
 pass() { count=$((count + 1)); }
-fail() { echo "$1"; cat "$directory/out" "$directory/err"; exit 1; }
+diagnose() { cat "$directory/out" "$directory/err"; }
 run() { bash -c "$1" </dev/null >"$directory/out" 2>"$directory/err" || fail "exit code $?: $1"; }
 anew() { run "kvctl local down --wipe && kvctl local up"; }
 # start EXAMPLE: runs the example in the background, and sets pid.
@@ -100,5 +101,5 @@ while read -r example; do
   esac
   pass
 done < <(grep -A 1 '^Example:' "$root/tests/KvStore.Cli.Tests/Help.txt" | grep -v -e '^Example:' -e '^--' | awk '!seen[$0]++')
-[ $count -ge 35 ] || { echo "only $count examples were found"; exit 1; }
+[ $count -ge 35 ] || fail "only $count examples were found"
 echo "= $count examples"

@@ -8,12 +8,12 @@
 unset KVSTORE_SIGNALS
 set -euo pipefail -m
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 build_product
 claim_cluster
 kvctl() { "$kvctl" "$@"; }
 trap 'kvctl local down --wipe --directory "$directory/c" >/dev/null 2>&1 || true; rm -rf "$directory"' EXIT
-fail() { echo "$1"; cat "$directory/out" "$directory/err"; exit 1; }
-same() { [ "$1" = "$2" ] || fail "expected '$2', got '$1' from: $3"; }
+diagnose() { cat "$directory/out" "$directory/err"; }
 kvctl local up --nodes 1 --directory "$directory/c" --base-port "$base_port"
 export KVCTL_ENDPOINTS=http://127.0.0.1:$base_port directory
 

@@ -3,6 +3,7 @@
 # compression, and the clients that Kiota and NSwag generate from the OpenAPI description.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 export PATH=$root/artifacts/http/bin:$PATH KIOTA_CLI_TELEMETRY_OPTOUT=true KIOTA_OFFLINE_ENABLED=true KIOTA_TUTORIAL_ENABLED=false
 for program in nginx caddy kiota nswag curl; do
   command -v $program >/dev/null || { echo "skipped http: $program is missing (tests/scripts/http/install-tools.sh)"; exit 0; }
@@ -44,25 +45,25 @@ http://127.0.0.1:$caddy {
 CONFIG
 XDG_CONFIG_HOME=$PWD XDG_DATA_HOME=$PWD caddy run >caddy.log 2>&1 &
 
-# expect STATUS PORT PATH [OPTION OF curl...]: leaves the response in the files "headers" and "body".
-expect() {
+# responds STATUS PORT PATH [OPTION OF curl...]: leaves the response in the files "headers" and "body".
+responds() {
   local status
   status=$(curl --silent --noproxy '*' --max-time 60 --dump-header headers --output body --write-out '%{http_code}' "http://127.0.0.1:$2/v1/$3" "${@:4}")
-  [ "$status" = "$1" ] || { echo "expected $1, got $status: ${*:2}"; cat body; exit 1; }
+  [ "$status" = "$1" ] || { cat body; fail "expected $1, got $status: ${*:2}"; }
 }
 keys=keyspaces/default/keys
-for port in $manual $caddy; do expect 200 "$port" openapi.json --retry 60 --retry-delay 1 --retry-connrefused; done
+for port in $manual $caddy; do responds 200 "$port" openapi.json --retry 60 --retry-delay 1 --retry-connrefused; done
 cp body openapi.json
 
-expect 200 $manual leases -d '{"ttlMs": 600000}'
+responds 200 $manual leases -d '{"ttlMs": 600000}'
 renew=leases/$(sed -E 's/.*"lease":"([0-9a-f]+)".*/\1/' body)/renew
-expect 204 $manual "$renew" -X POST
-expect 204 $plain "$renew" -d '{}'
+responds 204 $manual "$renew" -X POST
+responds 204 $plain "$renew" -d '{}'
 head -c 1500000 /dev/urandom >large
 long=$(printf '%%20%.0s' {1..4000})
 for key in 'a//b%2F%25' "$long"; do
-  expect 204 $manual "$keys/$key" -X PUT --data-binary @large
-  expect 200 "$base_port" "$keys/$key"
+  responds 204 $manual "$keys/$key" -X PUT --data-binary @large
+  responds 200 "$base_port" "$keys/$key"
   cmp large body
 done
 
@@ -73,8 +74,8 @@ for port in $manual $caddy; do
 done
 
 # The document is long enough for Caddy to compress it.
-expect 200 $caddy $keys/doc -X PATCH --compressed -d "{\"mergePatch\": {\"text\": \"$long\"}}"
-expect 200 $caddy $keys/doc -X PATCH -d '{"mergePatch": {"text": null}}' -H "If-Match: $(sed -nE 's/^etag: (.*)\r/\1/Ip' headers)"
+responds 200 $caddy $keys/doc -X PATCH --compressed -d "{\"mergePatch\": {\"text\": \"$long\"}}"
+responds 200 $caddy $keys/doc -X PATCH -d '{"mergePatch": {"text": null}}' -H "If-Match: $(sed -nE 's/^etag: (.*)\r/\1/Ip' headers)"
 
 mkdir app
 cp "$root/tests/scripts/http/GeneratedClients.cs" "$root/global.json" app

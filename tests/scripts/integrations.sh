@@ -3,13 +3,11 @@
 # the tests of tests/integrations there.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 need_sdk
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
-
-# quietly COMMAND...: prints the command's output only if it fails.
-quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
 
 # offline COMMAND...: runs the command in a network namespace with only a loopback interface, if one can be created.
 offline() {

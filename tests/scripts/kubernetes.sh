@@ -5,6 +5,7 @@
 # load.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net true 2>/dev/null || { echo "skipped kubernetes: no network namespace can be made here"; exit 0; }
   build_product
@@ -15,7 +16,7 @@ ip link set lo up
 home=$(mktemp -d)
 cd "$home"
 trap '{ kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
-fail() { echo "$1"; tail -n 5 ./*.log; exit 1; }
+diagnose() { tail -n 5 ./*.log; }
 manifest=$root/config/kubernetes/nodes.yaml
 
 kvctl() { "$kvctl" "$@"; }

@@ -7,6 +7,7 @@
 # For long runs, and for commands in the text of a page, the script only checks that their options exist.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "$root/tools/dev/manual-words" | tail -n 1 | sed 's/^/= /'
@@ -39,7 +40,7 @@ printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 export HOME=$home PATH=$home/bin:$PATH:$root/artifacts/monitoring/bin
 
-fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
+diagnose() { echo "The failure is in ${page:-the list of pages}."; cat "$home/out" "$home/err"; }
 
 # Run the snippets in their own session (setsid), like the nodes. The Linux scheduler gives each session its own share
 # of CPU time, so parallel tests cannot starve the snippets past the SDK's default timeout.
@@ -159,7 +160,7 @@ commands=0
 first_pages=""
 if [ $# -eq 0 ]; then
   first_pages=$(sed -nE 's|^[0-9]+\. [^(]*\(([^)]*)\).*|docs/\1|p' "$root/docs/README.md")
-  [ "$(wc -l <<<"$first_pages")" -eq 10 ] || { echo "docs/README.md does not list ten pages"; exit 1; }
+  [ "$(wc -l <<<"$first_pages")" -eq 10 ] || fail "docs/README.md does not list ten pages"
 fi
 # Nothing is started or reset between these pages, because a reader would not do so either.
 for page in $first_pages; do
@@ -194,7 +195,7 @@ if [ -s "$home/simulations" ]; then
 fi
 echo "= $commands commands"
 [ $# -eq 0 ] || exit 0
-[ $commands -ge 40 ] || { echo "so few commands were found"; exit 1; }
+[ $commands -ge 40 ] || fail "so few commands were found"
 page="the pieces of C#"
 tools/up >"$home/out" 2>"$home/err"
 run_snippets >"$home/out" 2>"$home/err" || fail "exit code $?"

@@ -3,6 +3,7 @@
 # some of these programs.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 cd "$root"
 PATH=$PATH:$root/artifacts/monitoring/bin
 home=$(mktemp -d)
@@ -15,7 +16,7 @@ if has promtool; then
   promtool check config --syntax-only config/prometheus/secure.yml config/compose/prometheus.yml
   promtool test rules tests/scripts/monitoring/alerts.test.yml
   while read -r alert; do
-    grep -q "alertname=\"$alert\"" tests/scripts/monitoring/alerts.test.yml || { echo "$alert has no test"; exit 1; }
+    grep -q "alertname=\"$alert\"" tests/scripts/monitoring/alerts.test.yml || fail "$alert has no test"
   done < <(sed -n 's/.*- alert: //p' config/prometheus/alerts.yml)
   # The dashboard's queries are wrapped in rules, so that promtool can check them.
   { echo "groups: [{ name: dashboard, rules: ["; grep -oE '"expr": "([^"\\]|\\.)*"' config/grafana/dashboard.json | sort -u | awk '{ print "{ record: panel_" NR ", " $0 " }," }'; echo "] }]"; } >"$home/dashboard.yml"

@@ -8,6 +8,7 @@
 # integrations.sh uses KvStore.Testing and the other packages.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 build_product
 claim_cluster
@@ -22,9 +23,6 @@ cleanup() {
 }
 trap cleanup EXIT
 cd "$directory"
-
-# quietly COMMAND...: prints the command's output only if it fails.
-quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
 
 # snippet PAGE: prints the page's first C# block.
 snippet() { sed -n '/^```csharp$/,/^```$/p; /^```$/q' "$root/docs/start/$1.md" | grep -v '^```'; }
@@ -65,11 +63,11 @@ tour() {
   : >"$directory/out"
   "$@" "$endpoints;Timeout=1m;ConnectTimeout=1m" >"$directory/out" 2>&1 & pid=$!; pids+=($pid)
   until grep -q 'changes at revision' "$directory/out"; do
-    kill -0 $pid 2>/dev/null || { echo "$name: ended by itself"; cat "$directory/out"; exit 1; }
+    kill -0 $pid 2>/dev/null || { cat "$directory/out"; fail "$name: ended by itself"; }
     "$kvctl" put user/1 ada --endpoints "$endpoints" >/dev/null
     sleep 0.2
   done
-  grep -qx 'user/1 = ada' "$directory/out" || { echo "$name: no user was found"; cat "$directory/out"; exit 1; }
+  grep -qx 'user/1 = ada' "$directory/out" || { cat "$directory/out"; fail "$name: no user was found"; }
   kill $pid; wait $pid || true
   echo "= $name"
 }
@@ -80,12 +78,12 @@ with_node() {
   "$@" --KvStore:DataDirectory="$directory/data" --KvStore:ClientAddress=127.0.0.1:$port --KvStore:PeerAddress=127.0.0.1:$((port + 100)) --KvStore:HttpAddress=127.0.0.1:$((port + 200)) \
     --KvStore:RecordMemoryMebibytes=64 >"$directory/node" 2>&1 & node=$!; pids+=($node)
   until "$kvctl" get user/1 --endpoints "http://127.0.0.1:$port" >"$directory/out" 2>&1 || [ $? -eq 3 ]; do
-    kill -0 $node 2>/dev/null || { echo "$name: the node ended"; cat "$directory/node"; exit 1; }
+    kill -0 $node 2>/dev/null || { cat "$directory/node"; fail "$name: the node ended"; }
     sleep 0.2
   done
   tour "$name, an embedded node" "http://127.0.0.1:$port" "$@"
   curl --silent --show-error --noproxy '*' "http://127.0.0.1:$port/v1/keyspaces/default/keys?prefix=user/" >"$directory/out"
-  grep -q '"value":"ada"' "$directory/out" || { echo "$name: the HTTP API lists no user"; cat "$directory/out" "$directory/node"; exit 1; }
+  grep -q '"value":"ada"' "$directory/out" || { cat "$directory/out" "$directory/node"; fail "$name: the HTTP API lists no user"; }
   kill $node; wait $node || { echo "$name: the node ended with $?"; cat "$directory/node"; exit 1; }
   rm -rf "$directory/data"
 }
@@ -166,9 +164,9 @@ quietly build_together 'service/*.csproj;net8/*.csproj;plain/*.csproj;other/cent
 quietly dotnet publish small -c Release -m:1 --use-current-runtime -p:PublishTrimmed=true -p:NuGetAudit=false -o trimmed
 quietly dotnet tool install kvctl --version "$version" --tool-path tool
 for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt tools/net10.0/any/LibraryNotices.txt; do
-  [ -s "tool/.store/kvctl/$version/kvctl/$version/$file" ] || { echo "the package of kvctl lacks $file"; exit 1; }
+  [ -s "tool/.store/kvctl/$version/kvctl/$version/$file" ] || fail "the package of kvctl lacks $file"
 done
-[ ! -e "$packages/kvstore.server/$version/lib/net10.0/KvStore.Client.dll" ] || { echo "the server package has a copy of the SDK"; exit 1; }
+[ ! -e "$packages/kvstore.server/$version/lib/net10.0/KvStore.Client.dll" ] || fail "the server package has a copy of the SDK"
 
 # Without ASP.NET Core, kvctl runs and reports what its server needs.
 mkdir -p bare/shared
@@ -176,7 +174,7 @@ cp -r "$DOTNET_ROOT"/{dotnet,host} bare
 cp -r "$DOTNET_ROOT/shared/Microsoft.NETCore.App" bare/shared
 if env -u KVSTORE_SERVER DOTNET_ROOT="$PWD/bare" PATH="$PWD/bare:$PATH" tool/kvctl local up --nodes 1 --directory cluster --base-port "$base_port" 2>out ||
   ! grep -q 'the server needs the ASP.NET Core 10 runtime' out; then
-  echo "kvctl does not name the missing runtime"; cat out; exit 1
+  cat out; fail "kvctl does not name the missing runtime"
 fi
 quietly "$kvctl" local down --wipe --directory cluster
 
@@ -187,7 +185,7 @@ export KVCTL_ENDPOINTS=http://127.0.0.1:$base_port
 tour "packages, trimmed" "$KVCTL_ENDPOINTS" trimmed/app
 tour "project references" "$KVCTL_ENDPOINTS" "plain/$output/app"
 runtime=$("net8/bin/$configuration/net8.0/app" "$KVCTL_ENDPOINTS")
-[ "$runtime" = 8 ] || { echo "the program for .NET 8 ran on .NET $runtime"; exit 1; }
+[ "$runtime" = 8 ] || fail "the program for .NET 8 ran on .NET $runtime"
 echo "= packages, .NET 8"
 [ "$(tool/kvctl get user/1)" = ada ]
 echo "= kvctl as a tool, with its own server"

@@ -9,15 +9,15 @@ build_product
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT
 cd "$home"
-check() { "${unshare[@]}" --net bash "$root/tests/scripts/platforms/cluster.sh" "$@"; }
+run_cluster() { "${unshare[@]}" --net bash "$root/tests/scripts/platforms/cluster.sh" "$@"; }
 
 pack_once "$home"
 dotnet tool install kvctl --version "$test_version" --source "$feed" --tool-path "installed tool"
-check portable "$home/installed tool/kvctl"
+run_cluster portable "$home/installed tool/kvctl"
 
 command -v wine >/dev/null || { echo "skipped Windows: Wine is not installed"; exit 0; }
 # Wine 8 cannot load the assemblies of a single-file program unless they are compressed.
 EnableCompressionInSingleFile=true KV_NATIVE=${KV_NATIVE:-no} KV_RUNTIMES=win-x64 "$root/tools/archive" archives
 mkdir "Program Files"
 tar xzf archives/kvstore-*-win-x64.tar.gz -C "Program Files" --strip-components=1
-check wine "$home/Program Files/kvctl.exe"
+run_cluster wine "$home/Program Files/kvctl.exe"

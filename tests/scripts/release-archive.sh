@@ -3,6 +3,7 @@
 # run.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 # The archive is always built for the portable CPU baseline. If KV_CPU selects another CPU, that build would replace the
 # programs that other tests are running.
@@ -10,7 +11,6 @@ set -euo pipefail
 home=$(mktemp -d)
 trap 'rm -rf "$home"' EXIT
 cd "$home"
-fail() { echo "$1"; exit 1; }
 
 pack_once "$home"
 env -C "$feed" sha256sum --check --strict SHA256SUMS | grep -x 'kvstore-.*-linux-.*\.tar\.gz: OK' >checked || fail "SHA256SUMS does not cover the archive"

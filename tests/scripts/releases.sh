@@ -4,6 +4,7 @@
 # usage: tests/scripts/releases.sh [VERSION...]    default: all releases
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 command -v xz >/dev/null || { echo "skipped the data of earlier releases: xz is not installed"; exit 0; }
 build_product
@@ -32,10 +33,14 @@ done
 exec {data_claim}>"${TMPDIR:-/tmp}/kvstore-ports-18600"
 flock "$data_claim"
 
-quietly() { "$@" >"$directory/log" 2>&1 {data_claim}>&- || { echo "$release: failed: $*"; grep -v '^ok ' "$directory/log"; exit 1; }; }
+# Only the nodes of the first release write their logs here.
+diagnose() { tail -n 5 "$work"/*.log 2>/dev/null; }
+
+# step COMMAND...: runs the command quietly. The processes that it leaves running do not inherit the lock.
+step() { quietly "$@" {data_claim}>&-; }
 
 # run NAME COMMAND...: runs a check whose last line is "N passed, N failed".
-run() { quietly "${@:2}"; echo "= $release: $1: $(tail -n 1 "$directory/log")"; }
+run() { step "${@:2}"; echo "= $release: $1: $(tail -n 1 "$directory/log")"; }
 
 # Runs the script "open" of the release, and prints all of kvctl's errors if the script fails. The script prints only
 # the last line of its kvctl.log and then deletes its temporary directory. To keep the log, the mktemp override below
@@ -51,10 +56,9 @@ open_data() {
 
 start_new_cluster() {
   export KVCTL_ENDPOINTS=$own_endpoints
-  KVSTORE_WalSegmentMebibytes=8 quietly "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
+  KVSTORE_WalSegmentMebibytes=8 step "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
 }
 
-same() { [ "$2" = "$3" ] || { echo "$release: $1: expected '$3', got '$2'"; tail -n 5 "$work"/*.log; exit 1; }; }
 code() { local code=0; "$@" >/dev/null 2>&1 || code=$?; echo $code; }
 
 # Opens the data of the first release, which has no script "open". The nodes are left running, because that release's
@@ -66,17 +70,17 @@ open_first_release() {
   sed -i "s|@directory@|$work/three|g" "$work"/three/*.json
   for n in 1 2 3; do "$server" --config "$work/three/node-$n.json" >"$work/node-$n.log" 2>&1 & pids+=($!); done
   until "$kvctl" get alpha/1 --timeout 2s >/dev/null 2>&1; do
-    for n in "${pids[@]}"; do kill -0 "$n" || { echo "$release: a node has exited"; tail -n 5 "$work"/*.log; exit 1; }; done
+    for n in "${pids[@]}"; do kill -0 "$n" || fail "a node has exited"; done
   done
   "$kvctl" scan "" -o json --timeout 60s >"$work/content.json"
-  same "every key, value, revision and version" "$(grep -E '^    "(key|value|mod_revision|version)": ' "$work/content.json" | sed 's/,$//' | sha256sum | cut -d' ' -f1)" \
-    "$(cut -d' ' -f1 "$folder/content")"
-  same "a value of the past" "$("$kvctl" get history --revision 45)" one
-  same "a deleted key" "$(code "$kvctl" get alpha/7)" 3
-  same "the lease" "$("$kvctl" lease list -o json | grep -c 100000000002)" 1
-  same "a write with the lock's old token" "$(code "$kvctl" put held/x late --fence fixture:7)" 7
+  same "$(grep -E '^    "(key|value|mod_revision|version)": ' "$work/content.json" | sed 's/,$//' | sha256sum | cut -d' ' -f1)" \
+    "$(cut -d' ' -f1 "$folder/content")" "every key, value, revision and version"
+  same "$("$kvctl" get history --revision 45)" one "a value of the past"
+  same "$(code "$kvctl" get alpha/7)" 3 "a deleted key"
+  same "$("$kvctl" lease list -o json | grep -c 100000000002)" 1 "the lease"
+  same "$(code "$kvctl" put held/x late --fence fixture:7)" 7 "a write with the lock's old token"
   token=$("$kvctl" lock fixture -- sh -c 'echo $KVCTL_FENCING_TOKEN')
-  [ "$token" -gt 7 ] || same "the lock's next token" "$token" "more than 7"
+  [ "$token" -gt 7 ] || same "$token" "more than 7" "the lock's next token"
 }
 
 # Runs the release's own SDK and kvctl while the current server splits, moves and merges their ranges.
@@ -84,7 +88,7 @@ run_released_binaries() {
   has_commit "$release" || { echo "skipped the binaries of release $release: this clone lacks that commit"; return; }
   check_out_release "$release"
   cp -r "$folder/moving" "$work"
-  quietly dotnet build "$work/moving" -c $configuration -v q -nologo -p:RunAnalyzers=false -p:KvRelease="$release_root" \
+  step dotnet build "$work/moving" -c $configuration -v q -nologo -p:RunAnalyzers=false -p:KvRelease="$release_root" \
     -p:NuGetAudit=false -p:TreatWarningsAsErrors=false
   # Balancing is off, so that only the test program splits, moves and merges ranges.
   KVSTORE_BalanceNewCluster=false start_new_cluster
@@ -97,14 +101,14 @@ run_released_binaries() {
 run_previous_kvctl() {
   has_commit "$release" || { echo "skipped the kvctl of release $release: this clone lacks that commit"; return; }
   build_release "$release" {data_claim}>&-
-  quietly "$release_kvctl" lock released --timeout 60s -- \
+  step "$release_kvctl" lock released --timeout 60s -- \
     sh -c '"$0" txn --across-ranges --then "put a/released 1" --then "put z/released 2" --timeout 60s' "$release_kvctl"
-  same "a scan of the released kvctl" "$("$release_kvctl" scan z/released --timeout 60s)" $'z/released\t2'
+  same "$("$release_kvctl" scan z/released --timeout 60s)" $'z/released\t2' "a scan of the released kvctl"
   echo "= $release: the released kvctl"
 }
 
 for release in $releases; do
-  folder=$root/tests/releases/$release work=$directory/$release
+  folder=$root/tests/releases/$release work=$directory/$release subject=$release
   export KVCOMPAT_PROGRAM=$work/programs/bin/$configuration/net10.0/compat.dll
   if [ -f "$folder/open" ]; then open_data; else open_first_release; fi
   run kvctl bash "$folder/programs/kvctl.sh"

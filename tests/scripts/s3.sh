@@ -3,6 +3,7 @@
 # full-size files, a continuous backup, a standby with TLS and users, and requests that the store refuses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
 command -v weed >/dev/null || { echo "skipped s3: weed is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -17,33 +18,21 @@ export HOME=$home
 cd "$home"
 trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $site >down 2>&1 || true; done
   { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
-fail() { echo "$1"; tail -n 5 err ./*.log; exit 1; }
+diagnose() { tail -n 5 err ./*.log; }
 # refused CODE WORDS ARGUMENT…: runs kvctl, which must exit with CODE and print WORDS on standard error.
-refused() {
-  local code=0
-  "$kvctl" "${@:3}" >out 2>err || code=$?
-  [ $code -eq "$1" ] && grep -q "$2" err || fail "exit code $code: ${*:3}"
-}
+refused() { exits_with "$1" "$kvctl" "${@:3}"; grep -q "$2" err || fail "kvctl ${*:3} did not print: $2"; }
 # store METHOD PATH [OPTION OF curl…]: sends a signed request directly to the S3 store.
 store() {
   curl -fsS -m 20 -X "$1" "http://127.0.0.1:8333/$2" --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret \
     -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:3}" >out 2>err
-}
-# until_so COMMAND…: retries the command until it succeeds. The time limit only prevents a hang.
-until_so() {
-  local begin=$SECONDS
-  until "$@"; do
-    [ $((SECONDS - begin)) -lt 120 ] || fail "not within 120 s: $*"
-    read -rt 0.2 <> <(:) || true
-  done
 }
 
 mkdir store .aws
 echo '{"identities":[{"name":"example","credentials":[{"accessKey":"example","secretKey":"example-secret"}],"actions":["Admin"]}]}' >users.json
 GOMAXPROCS=1 GOGC=400 weed server -dir=store -ip=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
   -filer.localSocket="$home/filer.sock" -s3 -s3.config=users.json -s3.localSocket="$home/s3.sock" -s3.port.iceberg=0 >weed.log 2>&1 &
-until_so store PUT backups
-until_so store PUT backups/ready -H 'Content-Type: text/plain' -d yes
+within 120 store PUT backups
+within 120 store PUT backups/ready -H 'Content-Type: text/plain' -d yes
 
 KVSTORE_ALONE=1 bash "$root/tests/scripts/manual.sh" docs/operating/s3.md
 
@@ -68,12 +57,12 @@ refused 3 "there is no" backup verify "$first"
 export KVCTL_PASSWORD=example-password
 "$kvctl" user add app --role admin --timeout 2m --with-password <<<"$KVCTL_PASSWORD"
 "$kvctl" backup run s3://backups/running --every 1s >first 2>backup.log & backup=$!
-until_so test -s first
+within 120 test -s first
 "$kvctl" put late 1 >out
 moment=$(date -u -d '+1 second' +%FT%TZ)
 # The recovery window of an idle cluster advances only every 10 s, so the loop keeps writing.
 covered() { "$kvctl" put tick 1 >out && [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
-until_so covered
+within 120 covered
 [ "$("$kvctl" restore s3://backups/running --at "$moment" --prefix late --as back 2>err)" = 1 ] || fail "$moment did not come back"
 
 # The standby has its own CA. It also trusts the primary's CA, so one client certificate is valid in both clusters.
@@ -87,7 +76,7 @@ cat .kvstore/certs/ca.crt >>standby/certs/ca.crt
 "$kvctl" watch tick --user app --timeout 2m --endpoints 127.0.0.1:7101,7111 --ca standby/certs/ca.crt \
   >watched 2>watch.log & application=$!
 is_watching() { "$kvctl" put tick 1 >out && test -s watched; }
-until_so is_watching
+within 120 is_watching
 start_standby
 "$kvctl" standby run s3://backups/running "${standby[@]}" 2>follower.log & follower=$!
 both=(s3://backups/running "${standby[@]}" --primary 127.0.0.1:7101)

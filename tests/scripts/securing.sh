@@ -4,24 +4,19 @@
 # usage: securing.sh [--new-authority]    The option also rotates the CA, which takes another half minute.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 build_product
 claim_cluster
 cd "$directory"
 trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
-fail() { echo "$1"; tail -n 20 ./*.out .kvstore/node-*/log; exit 1; }
+diagnose() { tail -n 20 ./*.out .kvstore/node-*/log; }
 KVCTL_ENDPOINTS=${KVCTL_ENDPOINTS#http://}
 declare -A loads
-
-# await COMMAND...: retries the command until it succeeds. The time limit only prevents a hang.
-await() {
-  local limit=$((SECONDS + 120))
-  until "$@" >awaited.out 2>&1; do [ $SECONDS -lt $limit ] || fail "never: $*"; sleep 0.2; done
-}
 
 # key_of LENGTH: prints the first key that a kvctl bench load writes, which is "bench/" padded with zeros to LENGTH
 # bytes. Each load uses a different key length, which identifies it.
 key_of() { printf "%-$1s" bench/ | tr ' ' 0; }
-writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
+writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; within 120 "$kvctl" get "$(key_of "$1")"; }
 
 # begin_load LENGTH TRANSPORT: starts kvctl bench in the background, with keys of LENGTH bytes.
 begin_load() {
@@ -71,17 +66,17 @@ restart_with required
 ! KVCTL_CA='' KVCTL_CERT='' "$kvctl" put plain text >plain.out 2>&1 || fail "plain text is taken"
 grep -q 'for TLS only' plain.out || fail "plain text is refused without the reason"
 "$kvctl" cert renew >/dev/null
-await taken 1
+within 120 taken 1
 
 if [ "${1:-}" = --new-authority ]; then
   cp -r certs old
   make_certificates new
   cat new/ca.crt >>certs/ca.crt
-  await taken 2
+  within 120 taken 2
   cp new/node-* new/client-* certs/
-  await taken 3
+  within 120 taken 3
   cp new/ca.* certs/
-  await taken 4
+  within 120 taken 4
   ! "$kvctl" --cert old/client-app.crt put old authority >old.out 2>&1 || fail "the old authority is trusted"
 fi
 

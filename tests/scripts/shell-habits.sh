@@ -3,11 +3,11 @@
 # other encodings, and a cluster without a quorum.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 build_product
 claim_cluster
 kvctl() { "$kvctl" "$@"; }
 trap 'kvctl local down --wipe --directory "$directory/c" >/dev/null 2>&1 || true; rm -rf "$directory"' EXIT
-same() { [ "$1" = "$2" ] || { echo "$3: expected '$2', got '$1'"; exit 1; }; }
 # gives CODE OUTPUT ARGUMENT...: checks kvctl's exit code and its combined standard output and error.
 gives() {
   local code=0 expected=$1 output=$2 printed; shift 2
@@ -16,7 +16,7 @@ gives() {
   # machine.
   printed=${printed#kvctl: still working …$'\n'}
   same "$code" "$expected" "exit code of kvctl $*: $printed"
-  case $printed in $output) ;; *) echo "kvctl $*: expected '$output', got '$printed'"; exit 1 ;; esac
+  case $printed in $output) ;; *) fail "kvctl $*: expected '$output', got '$printed'" ;; esac
 }
 kvctl local up --nodes 3 --directory "$directory/c" --base-port "$base_port"
 

@@ -3,6 +3,7 @@
 # must accept the shared configuration file, become ready, and raise their limit of open files.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net true 2>/dev/null || { echo "skipped three-nodes: no network namespace can be made here"; exit 0; }
   build_product
@@ -13,7 +14,7 @@ ip link set lo up
 home=$(mktemp -d)
 trap '{ kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 sed -n '/^```sh$/,/^```$/p; /^```$/q' "$root/docs/operating/three-nodes.md" | sed '/^```/d' >"$home/pasted"
-[ -s "$home/pasted" ] || { echo "docs/operating/three-nodes.md has no commands"; exit 1; }
+[ -s "$home/pasted" ] || fail "docs/operating/three-nodes.md has no commands"
 mkdir "$home/bin"
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
@@ -29,7 +30,7 @@ for node in 1 2 3; do
     [ "$(jobs -rp | wc -l)" -eq 3 ] || { echo "a node has ended"; cat log node-*.log; exit 1; }
     read -rt 0.1 <> <(:) || true
   done
-  [ -f "$home/kvstore-$node/IDENTITY" ] || { echo "node $node keeps its data elsewhere"; exit 1; }
+  [ -f "$home/kvstore-$node/IDENTITY" ] || fail "node $node keeps its data elsewhere"
 done
 export KVCTL_ENDPOINTS=127.0.0.1:7111
 [ "$(kvctl put a 1)" = "revision 1" ]

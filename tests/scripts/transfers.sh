@@ -3,6 +3,7 @@
 # is killed in turn. Every snapshot, every export and every restored backup must have the exact total.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 build_product
 transfers=$root/tests/KvStore.Transfers/bin/$configuration/net10.0/KvStore.Transfers.dll
 [ -f "$transfers" ] || build tests/KvStore.Transfers
@@ -10,20 +11,20 @@ claim_cluster
 cd "$directory"
 trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
 touch bank err
-fail() { echo "$1"; cat bank err; tail -n 20 .kvstore/node-*/log; exit 1; }
+diagnose() { cat bank err; tail -n 20 .kvstore/node-*/log; }
 
-# check WHAT FILE: the file, which is the output of a scan or an export, has all accounts and all the money.
-check() {
+# has_all_money WHAT FILE: the file, which is the output of a scan or an export, has all accounts and all the money.
+has_all_money() {
   local found
   found=$(sed -E 's/.*"key":"([^"]*)","value":"([^"]*)".*/\1\t\2/' "$2" | awk '{ sum += $2 } END { print NR, sum }')
-  [ "$found" = "$accounts $total" ] || fail "$1 has the accounts and the total '$found' instead of '$accounts $total'"
+  same "$found" "$accounts $total" "the accounts and the total of $1"
 }
 
 # await_transfer FILE: waits until the balances differ from those in the output of an earlier scan.
 await_transfer() {
   while kill -0 $bank 2>/dev/null || fail "the bank exited"; do
     "$kvctl" scan --snapshot --timeout 60s >later 2>>err || fail "the scan failed"
-    check "a later snapshot" later
+    has_all_money "a later snapshot" later
     cmp -s "$1" later || return 0
     sleep 0.2
   done
@@ -50,8 +51,8 @@ for node in 1 2 3; do
   "$kvctl" scan --snapshot --timeout 60s >"scan$node" 2>>err || fail "the scan failed"
   wait $export || fail "the export failed"
   wait $backup || fail "the backup failed"
-  check "snapshot $node" "scan$node"
-  check "export $node" "export$node"
+  has_all_money "snapshot $node" "scan$node"
+  has_all_money "export $node" "export$node"
   await_transfer "scan$node"
 done
 exec {stop}>&-
@@ -62,6 +63,6 @@ for node in 1 2 3; do
   "$kvctl" local up --nodes 1 --base-port "$base_port" >up 2>>err || fail "the new cluster did not start"
   "$kvctl" restore "backup$node" --timeout 60s >restored 2>>err || fail "the restore failed"
   "$kvctl" scan --timeout 60s >scan
-  check "restored backup $node" scan
+  has_all_money "restored backup $node" scan
 done
 echo "= $(tail -n 1 bank); 3 kills, and 3 exports and restored backups with a total of $total"

@@ -3,6 +3,7 @@
 # and their replicas.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net --mount true 2>/dev/null || { echo "skipped troubled nodes: no namespaces can be made here"; exit 0; }
   command -v curl >/dev/null || { echo "skipped troubled nodes: curl is missing"; exit 0; }
@@ -15,13 +16,8 @@ home=$(mktemp -d)
 cd "$home"
 third=.kvstore/node-3
 trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down >/dev/null 2>&1; umount $third || true; rm -rf "$home"' EXIT
-fail() { echo "$1"; tail -n 12 out .kvstore/node-*/log; exit 1; }
+diagnose() { tail -n 12 out .kvstore/node-*/log; }
 run() { "$kvctl" "$@" >out 2>&1 || fail "kvctl $*: exit code $?"; }
-# await WHAT COMMAND...: retries the command until it succeeds. The time limit only prevents a hang.
-await() {
-  local what=$1 until=$((SECONDS + 120)); shift
-  until "$@" >out 2>&1; do [ $SECONDS -lt $until ] || fail "still not so: $what"; sleep 0.1; done
-}
 
 export KVSTORE_WalTargetMebibytes=64 KVSTORE_WalSegmentMebibytes=4 KVSTORE_DiskReserveMebibytes=32 KVSTORE_RecordMemoryMebibytes=32
 # Disable the background scrubber, which would repair the stores that are truncated below before a read finds the
@@ -47,15 +43,15 @@ wait $load || true
 snapshots=$(grep -c "installed a snapshot" $third/log || true)
 [ "$snapshots" -ge 1 ] && [ "$snapshots" -le 10 ] || fail "$snapshots snapshots for 5 groups"
 one_store_a_group() { [ "$(find $third/groups -maxdepth 2 -name 'store-*' | wc -l)" -eq 5 ]; }
-await "old stores have gone" one_store_a_group
+within 120 one_store_a_group
 echo "= a log of $log MiB; a node came back under writes by $snapshots snapshots"
 
 mount -o remount,size=$(($(df -m --output=used $third | tail -n 1) + 28))m $third
 is_refused() { ! "$kvctl" put full 1 --timeout 1s 2>refusal && grep -q "the disk of node 3 is nearly full" refusal; }
-await "writes are refused" is_refused
+within 120 is_refused
 run get a
 mount -o remount,size=2g $third
-await "writes go on" "$kvctl" put full 1
+within 120 "$kvctl" put full 1
 
 # Truncating the log files makes all records unreadable, except those that are still in memory.
 truncate -s 0 $third/groups/[1-4]/store-*/hlog.log.*
@@ -63,7 +59,7 @@ keys() { "$kvctl" scan bench "$@" | wc -l; }
 group=$("$kvctl" cluster map | awk '$1 == "default" { print $(NF - 1); exit }')
 is_corrupt() { "$kvctl" transfer "$group" 3; found=$(keys); grep -qE "replica [0-9]+ (stopped|.* but is corrupt)" $third/log; }
 expected=$(keys --keys-only)
-await "a replica has found the corruption" is_corrupt
+within 120 is_corrupt
 [ "$found" = "$expected" ] || fail "$found of $expected keys were read beside a corrupt replica"
 run local kill 3
 rm -r ${third:?}/*
@@ -74,11 +70,11 @@ series() { curl -sf http://127.0.0.1:7302/metrics >metrics && [ "$(grep -m 1 -c 
 series 1 || fail "node 2 has no series of its replicas"
 run local add
 run node drain 2
-await "the series of replicas that have gone end" series 0
+within 120 series 0
 
 for node in 2 3 4; do run local kill $node; done
 lines=$(wc -l <.kvstore/node-1/log)
-await "the quorum is missed" bash -c '! "$0" get a --quorum --timeout 5s' "$kvctl"
+within 120 bash -c '! "$0" get a --quorum --timeout 5s' "$kvctl"
 lines=$(($(wc -l <.kvstore/node-1/log) - lines))
 [ $lines -le 25 ] || fail "$lines lines in the log while one call waited for a quorum"
 echo "= $lines lines in the log without a quorum"

@@ -1,42 +1,39 @@
 #!/usr/bin/env bash
 # Exercises etcdctl. Usage: etcdctl.sh ENDPOINTS, in an empty working directory.
 set -euo pipefail
+. "$(dirname "$0")/../../scripts/support/assertions.sh"
 export ETCDCTL_ENDPOINTS=$1 ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 
-# expect PATTERN ARGUMENT...: the output of etcdctl, with its lines joined by spaces, must match the pattern.
-expect() {
-  local output
-  output=$(etcdctl "${@:2}" 2>&1 | paste -sd' ') || true
-  [[ $output =~ $1 ]] || { echo "etcdctl ${*:2}: expected /$1/, got: $output"; exit 1; }
-}
+# prints PATTERN ARGUMENT...: the output of etcdctl, with its lines joined by spaces, must match the pattern.
+prints() { matches "$(etcdctl "${@:2}" 2>&1 | paste -sd' ')" "$1" "etcdctl ${*:2}"; }
 
 # await TEXT FILE: waits until a background command has printed a line.
 await() { until grep -qxF "$1" "$2"; do sleep 0.05; done; }
 
-expect '^OK$' put /ctl/a 1
-expect '^OK /ctl/a 1$' put /ctl/a 2 --prev-kv
-expect '^OK$' put /ctl/b 3
-expect '^/ctl/b 3 /ctl/a 2$' get /ctl/ --prefix --order DESCEND
-expect '^2$' del /ctl/ --prefix
+prints '^OK$' put /ctl/a 1
+prints '^OK /ctl/a 1$' put /ctl/a 2 --prev-kv
+prints '^OK$' put /ctl/b 3
+prints '^/ctl/b 3 /ctl/a 2$' get /ctl/ --prefix --order DESCEND
+prints '^2$' del /ctl/ --prefix
 
-expect '^SUCCESS  OK$' txn <<<$'create("/ctl/t") = "0"\n\nput /ctl/t new\n\nget /ctl/t\n\n'
-expect '^FAILURE  /ctl/t new$' txn <<<$'create("/ctl/t") = "0"\n\nput /ctl/t newer\n\nget /ctl/t\n\n'
+prints '^SUCCESS  OK$' txn <<<$'create("/ctl/t") = "0"\n\nput /ctl/t new\n\nget /ctl/t\n\n'
+prints '^FAILURE  /ctl/t new$' txn <<<$'create("/ctl/t") = "0"\n\nput /ctl/t newer\n\nget /ctl/t\n\n'
 
 revision=$(etcdctl put /ctl/w old -w fields | sed -n 's/^"Revision" : //p')
 etcdctl watch /ctl/w --rev "$revision" >watch.out &
 await old watch.out
-expect '^1$' del /ctl/w
+prints '^1$' del /ctl/w
 await DELETE watch.out
-expect "^compacted revision $((revision + 1))\$" compact $((revision + 1))
-expect 'required revision has been compacted' get /ctl/w --rev "$revision"
+prints "^compacted revision $((revision + 1))\$" compact $((revision + 1))
+prints 'required revision has been compacted' get /ctl/w --rev "$revision"
 
 lease=$(etcdctl lease grant 600 | cut -d' ' -f2)
-expect '^OK$' put /ctl/leased 1 --lease "$lease"
-expect 'keepalived with TTL\(600\)$' lease keep-alive --once "$lease"
-expect 'attached keys\(\[/ctl/leased\]\)$' lease timetolive "$lease" --keys
-expect 'revoked$' lease revoke "$lease"
-expect '^$' get /ctl/leased
+prints '^OK$' put /ctl/leased 1 --lease "$lease"
+prints 'keepalived with TTL\(600\)$' lease keep-alive --once "$lease"
+prints 'attached keys\(\[/ctl/leased\]\)$' lease timetolive "$lease" --keys
+prints 'revoked$' lease revoke "$lease"
+prints '^$' get /ctl/leased
 
 # Each command appends two lines under the lock, so the lines of two commands never interleave.
 for _ in 1 2 3; do
@@ -44,7 +41,7 @@ for _ in 1 2 3; do
   lockers+=($!)
 done
 for locker in "${lockers[@]}"; do wait "$locker"; done
-[ "$(paste -sd' ' lock.out)" = "enter leave enter leave enter leave" ] || { echo "the lock had two holders"; exit 1; }
+[ "$(paste -sd' ' lock.out)" = "enter leave enter leave enter leave" ] || fail "the lock had two holders"
 
 etcdctl elect /ctl/election first >first.out &
 leader=$!
@@ -56,13 +53,13 @@ kill $leader
 await second second.out
 await second observer.out
 
-expect '^(., started, node-., [^ ]+ [^ ]+ false ?){3}$' member list
-expect '(is healthy.*){3}' endpoint health --cluster
-expect '(, 3\.6\.0, .*){3}' endpoint status
+prints '^(., started, node-., [^ ]+ [^ ]+ false ?){3}$' member list
+prints '(is healthy.*){3}' endpoint health --cluster
+prints '(, 3\.6\.0, .*){3}' endpoint status
 [ "$(etcdctl endpoint hashkv --rev $((revision + 1)) | cut -d' ' -f2 | uniq -c | awk '{ print $1 }')" = 3 ] ||
-  { echo "the hashes of the three nodes differ"; exit 1; }
-expect '^$' alarm list
-expect '(Finished defragmenting.*){3}' defrag
-expect "Role reader created" role add reader
+  fail "the hashes of the three nodes differ"
+prints '^$' alarm list
+prints '(Finished defragmenting.*){3}' defrag
+prints "Role reader created" role add reader
 
 echo "keys, transactions, watches, leases, locks, elections, maintenance"

@@ -1,7 +1,9 @@
 # Sourced by the etcd compatibility tests in tests/etcd, which are called proofs (see README.md). This file parses their
 # arguments and starts their clusters.
 . "$(dirname "${BASH_SOURCE[0]}")/../../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 proof=$(basename "$0" .sh)
+subject=$proof
 unset "${!ETCDCTL_@}"
 export no_proxy=127.0.0.1,localhost${no_proxy:+,$no_proxy}
 export NO_PROXY=$no_proxy
@@ -12,8 +14,6 @@ case "$*" in
   --install) mode=install ;;
   *) echo "usage: $0 [--quick | --install]" >&2; exit 2 ;;
 esac
-
-fail() { echo "$proof: $*"; exit 1; }
 
 # skip REASON: exits from a proof that cannot run on this machine.
 skip() { echo "skipped $proof: $*"; exit 0; }

@@ -4,7 +4,8 @@
 # usage: cluster.sh portable|wine KVCTL
 set -euo pipefail
 . "$(dirname "$0")/../../../tools/lib.sh"
-platform=$1 program=$2
+. "$root/tests/scripts/support/assertions.sh"
+platform=$1 program=$2 subject=$1
 # A group's index takes its first huge page at about 32,000 keys.
 if [ "${KV_TEST_SIZE:-}" = full ]; then keys=200000 killed="1 2 3"; else keys=40000 killed=1; fi
 ip link set lo up
@@ -14,14 +15,8 @@ cd "$home/Zoë's files"
 export LC_ALL=C.UTF-8 KVSTORE_CheckpointLogMebibytes=1
 unset KVSTORE_SERVER KVCTL_COMMAND
 
-fail() { echo "$platform: $1"; tail -n 15 out err .kvstore/node-*/log; exit 1; }
-# expect CODE ARGUMENT...: runs kvctl, and leaves its output in the files out and err.
-expect() {
-  local code=0
-  "${tested[@]}" --timeout 60s "${@:2}" >out 2>err || code=$?
-  [ "$code" = "$1" ] || fail "kvctl ${*:2}: exit code $code"
-}
-run() { expect 0 "$@"; }
+diagnose() { tail -n 15 out err .kvstore/node-*/log; }
+run() { exits_with 0 "${tested[@]}" --timeout 60s "$@"; }
 # On a busy machine, the nodes can need longer than `local up` waits. Repeating the command continues the wait.
 up() { "${tested[@]}" local up "$@" >out 2>err || { grep -q "is not ready after" err || fail "no cluster"; run local up; }; }
 has_keys() { run export key/ "$@"; cmp out lines || fail "the keys differ"; }
@@ -70,7 +65,7 @@ run shell <<<$'get without/1\r\nkeyspace create copy\r'
 grep -qx "grüß 1" out || fail "the shell did not print the value"
 run backup create "$backups"
 run restore "$backups" --prefix key/ --into copy
-expect 9 lock job -- "${holder[@]}"
+exits_with 9 "${tested[@]}" --timeout 60s lock job -- "${holder[@]}"
 grep -q ^job out || fail "the command did not get the name of its lock"
 
 # Ctrl-C stops the command that holds a lock. That command is a watch, so the pipe closes only when it has exited.
