@@ -221,6 +221,31 @@ build_planted() {
   touch "$1"
 }
 
+kvtest_dll=$root/artifacts/kvtest/bin/kvtest/release/kvtest.dll
+
+# build_kvtest: builds the scheduler of tools/test in a folder of its own, which the solution's build does not overwrite.
+# It starts no compiler server, because the scheduler chooses that server's priority.
+build_kvtest() {
+  stale "$kvtest_dll" "$root/tools/kvtest" || return 0
+  dotnet build "$root/tools/kvtest" -c $configuration -v q -nologo -p:RunAnalyzers=false --disable-build-servers \
+    -clp:NoSummary --artifacts-path "$root/artifacts/kvtest" && touch "$kvtest_dll"
+}
+
+# build_for_tests SOLUTION RUN_ANALYZERS: the first step of tools/test.
+build_for_tests() {
+  dotnet build "$1" -c $configuration -v q -nologo -p:RunAnalyzers="$2" || return
+  # The solution includes these two. Marking them as current keeps concurrent scripts from building them again.
+  touch -c "$jepsen_dll" "$simulation_dll"
+}
+
+# build_other_programs: builds the previous release and the programs with planted bugs, for all scripts of tools/test.
+build_other_programs() {
+  ! has_commit "$previous_release" || build_release "$previous_release"
+  build_planted "$planted_metamorphic" tests/KvStore.Metamorphic || return
+  # That project references the simulator and the server, so they have been built with it.
+  touch "$planted_simulation" "$planted_server"
+}
+
 # commit_seed: prints a seed that derives from the commit, so that a test run can be repeated. Outside Git it is 1.
 commit_seed() { echo $((16#$(git -C "$root" rev-parse HEAD 2>/dev/null | cut -c 1-7 | grep . || echo 1))); }
 

@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace KvStore.TestRunner;
+
+/// <summary>Runs commands with a time limit and a priority, and owns the temporary directory of the run.</summary>
+internal sealed class Launcher : IDisposable
+{
+    // The .NET runtime ignores SIGPIPE and raises the limit of open files, and the commands must inherit neither.
+    // The output goes to a file, because a compiler server that outlives its command would keep a pipe open.
+    // With --foreground, the command stays in the terminal's process group, and so receives Ctrl-C.
+    private const string Wrapper = """
+        exec </dev/null >"$1" 2>&1
+        [ -z "$KV_OPEN_FILES" ] || ulimit -Sn "$KV_OPEN_FILES"
+        exec env --default-signal=PIPE,INT,QUIT nice -n "$2" timeout --foreground --kill-after 30 50m "${@:3}"
+        """;
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kvtest");
+    private readonly TaskCompletionSource _terminated = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly PosixSignalRegistration[] _signals;
+    private volatile bool _interrupted;
+    private bool _machineIsBusy;
+
+    public Launcher()
+    {
+        // The scripts share their packages in this folder. It also tells them that the solution is built.
+        Environment.SetEnvironmentVariable("KV_RUN_DIRECTORY", _directory.CreateSubdirectory("shared").FullName);
+        _signals =
+        [
+            PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt),
+            PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt),
+        ];
+    }
+
+    /// <summary>
+    /// A lower priority lets a command fill the CPU time that the tests in real time leave idle. If other programs
+    /// leave no idle time, it would starve the command, so all commands then keep the normal priority.
+    /// </summary>
+    public async Task ChoosePrioritiesAsync()
+    {
+        var probe = await RunAsync("idle-time", 0,
+            ["bash", "-c", "LC_ALL=C TIMEFORMAT=%3U; time timeout 1 nice -n 10 sh -c 'while :; do :; done'"]);
+        _machineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
+            || cpuSeconds < 0.25;
+        if (!_machineIsBusy) return;
+        Console.WriteLine("The machine is busy, so all parts run at the same priority.");
+        Environment.SetEnvironmentVariable("KV_LOAD_NICENESS", "3");
+    }
+
+    /// <exception cref="OperationCanceledException">The run was interrupted. The command is not running.</exception>
+    public async Task<Outcome> RunAsync(string name, int niceness, string[] command)
+    {
+        if (_interrupted) throw new OperationCanceledException();
+        var log = Path.Combine(_directory.FullName, $"{name}.log");
+        var start = new ProcessStartInfo("bash",
+            ["-c", Wrapper, name, log, $"{(_machineIsBusy ? 0 : niceness)}", .. command]);
+        // This shows in /proc/PID/environ which part has started a process.
+        start.Environment["KV_PART"] = name;
+        var clock = Stopwatch.StartNew();
+        using var process = Process.Start(start)!;
+        var exit = process.WaitForExitAsync();
+        if (await Task.WhenAny(exit, _terminated.Task) != exit)
+        {
+            // Process.Kill sends SIGKILL, which would not let a script stop its nodes.
+            using var kill = Process.Start("bash", ["-c", $"kill {process.Id}"]);
+            await Task.WhenAll(exit, kill.WaitForExitAsync());
+        }
+        if (_interrupted) throw new OperationCanceledException();
+        return new(name, process.ExitCode, (int)clock.Elapsed.TotalSeconds, await File.ReadAllLinesAsync(log));
+    }
+
+    public void Dispose()
+    {
+        foreach (var signal in _signals) signal.Dispose();
+        _directory.Delete(recursive: true);
+    }
+
+    /// <summary>The first signal lets the running commands clean up. A second one exits at once.</summary>
+    private void Interrupt(PosixSignalContext context)
+    {
+        context.Cancel = !_interrupted;
+        _interrupted = true;
+        if (context.Signal == PosixSignal.SIGTERM) _terminated.TrySetResult();
+    }
+}

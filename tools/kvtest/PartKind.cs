@@ -1,0 +1,20 @@
+namespace KvStore.TestRunner;
+
+/// <summary>How a part uses the machine, which decides when it runs and at which priority.</summary>
+internal enum PartKind
+{
+    RealTimeProject,
+    /// <summary>Its tests mostly wait, so it runs beside the other projects.</summary>
+    WaitingProject,
+    /// <summary>Its tests have no deadlines, so it runs at a low priority.</summary>
+    VirtualTimeProject,
+    RealTimeScript,
+    CompilingScript,
+    VirtualTimeScript,
+    /// <summary>It runs for a fixed time.</summary>
+    FaultRun,
+    /// <summary>It needs the build of the previous release, or the build with planted bugs.</summary>
+    LateFaultRun,
+    /// <summary>It has the time limits of an idle machine.</summary>
+    LoneFaultRun,
+}

@@ -1,0 +1,27 @@
+using KvStore.TestRunner;
+
+if (Selection.Parse(args) is not { } selection)
+{
+    Console.Error.WriteLine($"Invalid arguments: {string.Join(' ', args)}. Run tools/test --help for the usage.");
+    return 2;
+}
+var parts = Part.FindAll().Where(selection.Includes).ToLookup(part => part.Kind);
+if (parts.Count == 0)
+{
+    Console.Error.WriteLine($"No test project or script matches: {string.Join(' ', args)}");
+    return 2;
+}
+
+selection.SetEnvironment();
+using var launcher = new Launcher();
+var report = new Report();
+try
+{
+    await new Schedule(selection, parts, launcher, report).RunAsync();
+}
+catch (OperationCanceledException)
+{
+    Console.Error.WriteLine("The test run was interrupted.");
+    return 130;
+}
+return report.Finish();
