@@ -1,5 +1,6 @@
 # Sourced by the scripts in tools/ and tests/scripts/. It locates the programs and builds those that are out of date.
 # The parts that tools/up, tools/kvctl and tools/down use must run with bash 3.2 and the BSD utilities of macOS.
+# shellcheck disable=SC2034 # The scripts that source this file use its variables.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 configuration=Release
 server=$root/artifacts/KvStore.Server/KvStore.Server
@@ -65,7 +66,7 @@ locking_checkout() {
 compile() {
   local began=$SECONDS line runner=locking_checkout
   # Only `dotnet build` needs the checkout lock. `dotnet publish` keeps its intermediate files in artifacts/publishing.
-  [ "$1" = build ] || runner=command
+  [ "$1" = build ] || runner="command"
   $runner dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
     case $line in
       *"Determining projects to restore"*) echo "  restoring packages" ;;
@@ -217,7 +218,7 @@ build_planted() {
   echo "Building $2 with planted bugs …" >&2
   build tests/KvStore.Planting
   dotnet "$tool" "$root" "$planted" || exit 1
-  (root=$planted; build "$2") || exit 1
+  (root=$planted build "$2") || exit 1
   touch "$1"
 }
 
@@ -258,7 +259,6 @@ run_jepsen() {
   if [ "$(id -u)" -eq 0 ] && command -v unshare >/dev/null && unshare --mount --propagation private true 2>/dev/null; then
     case " $1 $* " in *packets*|" soak "*|" suite "*)
       PATH=$PATH:/usr/sbin:/sbin
-      # shellcheck disable=SC2016
       if command -v ip >/dev/null && unshare --net true 2>/dev/null; then exec unshare --mount --net --propagation private sh -c 'ip link set lo up; exec "$@"' sh dotnet "$jepsen_dll" "$@"; fi;;
     esac
     exec unshare --mount --propagation private dotnet "$jepsen_dll" "$@"

@@ -27,6 +27,7 @@ finish() {
   [ $code -eq 0 ] || tail -n 5 "$home"/*.log
   touch "$home/stop"
   cluster down || true
+  # shellcheck disable=SC2046 # Each process id is one argument.
   { kill $(jobs -p); wait; } 2>/dev/null || true
   umount "$disk"; rm -rf "$home"
   exit $code

@@ -10,37 +10,37 @@ command -v zstdcat >/dev/null || { echo "skipped backup: zstdcat is not installe
 build_product
 claim_cluster
 cd "$directory"
-trap '"$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
+trap '"$kvctl" local down --wipe >down.out 2>&1 || cat down.out; rm -rf "$directory"' EXIT
 diagnose() { cat "$directory/err"; }
 
 # numbers FILE: prints the distinct round numbers of each range in a backup. A key's first letter identifies its range.
 numbers() { sed -E 's/.*"key":"(.)[^"]*","value":"([0-9]+) .*/\1 \2/' "$1" | sort -u -k1,1 -k2,2n; }
 
-"$kvctl" local up --base-port "$base_port" >up
+"$kvctl" local up --base-port "$base_port" >up.out
 # An import writes one batch of up to 4096 keys and 4 MiB at a time, but the keys within a batch in any order. Each
 # round must therefore be exactly one batch, so that the rounds do not overlap.
 awk 'BEGIN {
   pad = sprintf("%1000s", "")
   for (n = 1; ; n++) for (k = 0; k < 4096; k++) printf "{\"key\":\"%s%d\",\"value\":\"%d %s\"}\n", substr("ahou", k % 4 + 1, 1), k, n, pad
-}' 2>/dev/null | "$kvctl" import >import 2>&1 & writer=$!
-until round=$("$kvctl" get u4095 2>/dev/null) && [ "${round%% *}" -gt 1 ]; do kill -0 $writer || fail "the writer ended: $(cat import)"; done
+}' 2>/dev/null | "$kvctl" import >import.out 2>&1 & writer=$!
+until round=$("$kvctl" get u4095 2>/dev/null) && [ "${round%% *}" -gt 1 ]; do kill -0 $writer || fail "the writer ended: $(cat import.out)"; done
 before=$((${round%% *} - 1))
 # The backup is throttled, so that the keys are overwritten many times before it reads the last one.
 "$kvctl" backup create backups --rate 1 --parallel 1 >created 2>err & backup=$!
-until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; sleep 0.02; done
+until compgen -G 'backups/*/000001.jsonl.zst' >/dev/null; do kill -0 $backup || fail "the backup ended"; sleep 0.02; done
 "$kvctl" local kill 2 >killed
 wait $backup || fail "the backup failed"
 kill $writer; wait $writer || true
 
 zstdcat backups/*/0*.jsonl.zst >lines
 [ "$(wc -l <lines)" -eq 4096 ] || fail "the backup has $(wc -l <lines) keys"
-numbers lines >numbers
+numbers lines >rounds
 awk -v before="$before" '
   $2 < before { print "range " $1 " has " $2 ", but " before " was written before"; exit 1 }
   ++count[$1] > 2 || (count[$1] == 2 && $2 != last[$1] + 1) { print "range " $1 " is of several moments: " last[$1] ", " $2; exit 1 }
-  { last[$1] = $2 }' numbers || fail "$(cat numbers)"
+  { last[$1] = $2 }' rounds || fail "$(cat rounds)"
 
-"$kvctl" local down --wipe >down
-"$kvctl" local up --nodes 1 --base-port "$base_port" >up
+"$kvctl" local down --wipe >down.out
+"$kvctl" local up --nodes 1 --base-port "$base_port" >up.out
 [ "$("$kvctl" restore backups 2>err)" = 4096 ] || fail "the restore failed"
 "$kvctl" export | cmp - <(sed 's/,"version":[0-9]*//' lines | LC_ALL=C sort) || fail "what was restored is not what was saved"

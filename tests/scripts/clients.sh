@@ -27,7 +27,7 @@ if [ "${1:-}" = --release ]; then
 fi
 peer=$sdks/tests/KvStore.SdkPeer/bin/$configuration/net10.0/KvStore.SdkPeer.dll
 if { [ "$sdks" != "$root" ] || ! is_test_run; } && stale "$peer" "$sdks"/{src/KvStore.Client,tests/KvStore.SdkPeer}; then
-  (root=$sdks; build tests/KvStore.SdkPeer)
+  (root=$sdks build tests/KvStore.SdkPeer)
   touch "$peer"
 fi
 claim_cluster
@@ -35,7 +35,7 @@ unset KVCTL_ENDPOINTS
 plain_port=$((base_port + 5))
 mkdir "$directory"/{app,plain}
 cd "$directory/app"
-stop_clusters() { for cluster in app plain; do env -C "$directory/$cluster" "$kvctl" local down --wipe >down 2>&1 || cat down; done; }
+stop_clusters() { for cluster in app plain; do env -C "$directory/$cluster" "$kvctl" local down --wipe >down.out 2>&1 || cat down.out; done; }
 trap 'stop_clusters; rm -rf "$directory"' EXIT
 node_tools=$sdks/clients/typescript/node_modules
 

@@ -53,14 +53,14 @@ nobody_left() {
 lease() { kvctl lock describe "$1" -o json | grep -oE '"holder": *"[0-9a-f]+"' | grep -oE '[0-9a-f]+"$' | tr -d '"'; }
 
 for kind in lock elect; do
-  words=("$kind" $kind-job); [ $kind = lock ] || words+=(me)
+  words=("$kind" "$kind-job"); [ $kind = lock ] || words+=(me)
   start "$kind, lost" "${words[@]}" --ttl 3s
   kvctl lease revoke "$(lease $kind-job)" 2>/dev/null
   ended "$kind, lost" 9
   grep -q "was lost" "$directory/err" || fail "$kind, lost: it is not said"
   for signal in HUP TERM INT QUIT $([ $kind = lock ] && echo ABRT || echo USR1); do
     start "$kind, SIG$signal" "${words[@]}" --ttl 60s
-    kill -$signal $pid
+    kill -"$signal" $pid
     ended "$kind, SIG$signal" 0
     kvctl lock $kind-job --wait 10s -- true || fail "$kind, SIG$signal: the lock is held on"
   done
@@ -72,7 +72,7 @@ for signal in KILL SEGV; do
     ulimit -c 0
     start "SIG$signal" lock "crash-$signal" --ttl 60s
     # The signal is repeated, because the .NET runtime can survive the first SIGSEGV that another process sends.
-    while kill -$signal $pid; do sleep 0.1; done
+    while kill -"$signal" $pid; do sleep 0.1; done
   ) 2>/dev/null
   while read -r process; do
     timeout 50 sh -c 'while grep -qs "^State:.[^Z]" "/proc/$0/status"; do sleep 0.05; done' "$process" || break

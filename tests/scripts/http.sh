@@ -14,6 +14,7 @@ cd "$directory"
 finish() {
   local code=$?
   [ $code -eq 0 ] || tail -n 20 ./*.log
+  # shellcheck disable=SC2046 # Each process id is one argument.
   { kill $(jobs -p); wait; } 2>/dev/null || true
   "$kvctl" local down --wipe >/dev/null
   rm -rf "$directory"

@@ -66,6 +66,7 @@ admit_eviction() {
     [ "$other" = "$1" ] || is_ready $other || { refusals=$((refusals + 1)); return 1; }
   done
   if kill "${processes[$1]}" 2>/dev/null; then wait "${processes[$1]}" || fail "node $1 exited with $?"; fi
+  # shellcheck disable=SC2206 # Word splitting drops the emptied element.
   outdated=(${outdated[@]/$1})
   stopped+=("$1")
 }

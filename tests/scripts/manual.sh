@@ -30,6 +30,7 @@ ip link set lo up
 home=$(mktemp -d)
 checkout=$home/kvstore
 mkdir -p "$checkout" "$home/bin"
+# shellcheck disable=SC2154 # The loop assigns the variable.
 trap 'for cluster in .kvstore regions-demo standby; do "$kvctl" local down --wipe --directory "$checkout/$cluster" >/dev/null 2>&1 || true; done; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 # tools/up stores its data in the checkout, so the commands run in a temporary one that links to the real files.
 for entry in "$root"/* "$root"/.[a-z]*; do
@@ -170,6 +171,7 @@ done
 tools/down --wipe >"$home/out" 2>"$home/err"
 # Use small WAL segments, because the other pages start dozens of nodes and each node fills two segments with zeros.
 export KVSTORE_WalSegmentMebibytes=8
+# shellcheck disable=SC2048 # The paths of pages have no spaces.
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   ! grep -qxF "$page" <<<"$first_pages" || continue
   case $page in docs/operating/containers.md) continue ;; esac # container.sh tests this page.

@@ -61,7 +61,7 @@ tour() {
   local name=$1 endpoints=$2 pid; shift 2
   "$kvctl" put user/1 ada --endpoints "$endpoints" --timeout 60s >/dev/null
   : >"$directory/out"
-  "$@" "$endpoints;Timeout=1m;ConnectTimeout=1m" >"$directory/out" 2>&1 & pid=$!; pids+=($pid)
+  "$@" "$endpoints;Timeout=1m;ConnectTimeout=1m" >"$directory/out" 2>&1 & pid=$!; pids+=("$pid")
   until grep -q 'changes at revision' "$directory/out"; do
     kill -0 $pid 2>/dev/null || { cat "$directory/out"; fail "$name: ended by itself"; }
     "$kvctl" put user/1 ada --endpoints "$endpoints" >/dev/null
@@ -76,7 +76,7 @@ tour() {
 with_node() {
   local name=$1 port=$((base_port + 5)) node; shift
   "$@" --KvStore:DataDirectory="$directory/data" --KvStore:ClientAddress=127.0.0.1:$port --KvStore:PeerAddress=127.0.0.1:$((port + 100)) --KvStore:HttpAddress=127.0.0.1:$((port + 200)) \
-    --KvStore:RecordMemoryMebibytes=64 >"$directory/node" 2>&1 & node=$!; pids+=($node)
+    --KvStore:RecordMemoryMebibytes=64 >"$directory/node" 2>&1 & node=$!; pids+=("$node")
   until "$kvctl" get user/1 --endpoints "http://127.0.0.1:$port" >"$directory/out" 2>&1 || [ $? -eq 3 ]; do
     kill -0 $node 2>/dev/null || { cat "$directory/node"; fail "$name: the node ended"; }
     sleep 0.2

@@ -16,7 +16,8 @@ ip link set lo up
 home=$(mktemp -d)
 export HOME=$home
 cd "$home"
-trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $site >down 2>&1 || true; done
+# shellcheck disable=SC2154 # The loop assigns the variable.
+trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $site >down.out 2>&1 || true; done
   { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 diagnose() { tail -n 5 err ./*.log; }
 # refused CODE WORDS ARGUMENT…: runs kvctl, which must exit with CODE and print WORDS on standard error.
@@ -40,15 +41,15 @@ printf '[default]\naws_access_key_id = example\naws_secret_access_key = example-
 printf '[default]\nendpoint_url = http://127.0.0.1:8333\n' >.aws/config
 place="s3://backups/a b+ü/c"
 head -c 32 /dev/urandom | base64 >key
-"$kvctl" local up --nodes 1 >up
+"$kvctl" local up --nodes 1 >up.out
 first=$("$kvctl" backup create "$place" --key-file key 2>err) || fail "the backup failed"
 head -c 15M /dev/urandom | base64 -w 20000 | awk '{ printf "{\"key\":\"k%04d\",\"value\":\"%s\"}\n", NR, $0 }' >lines
 "$kvctl" import <lines >out
 "$kvctl" backup create "$place" --key-file key >out 2>err || fail "the second backup failed"
 [ "$place/$("$kvctl" backup prune "$place" --keep 1 2>err)" = "$first" ] || fail "$first was not pruned"
 refused 3 "there is no" backup verify "$first"
-"$kvctl" local down --wipe >down
-"$kvctl" local up --nodes 1 --secure >up
+"$kvctl" local down --wipe >down.out
+"$kvctl" local up --nodes 1 --secure >up.out
 "$kvctl" user init kvctl
 "$kvctl" restore "$place" --key-file key >out 2>err || fail "the restore failed"
 "$kvctl" export | cmp - lines || fail "what was restored is not what was saved"
@@ -67,10 +68,10 @@ within 120 covered
 
 # The standby has its own CA. It also trusts the primary's CA, so one client certificate is valid in both clusters.
 standby=(--timeout 2m --endpoints 127.0.0.1:7111 --ca standby/certs/ca.crt)
-start_standby() { "$kvctl" local up --nodes 1 --secure --directory standby --base-port 7111 >up; }
+start_standby() { "$kvctl" local up --nodes 1 --secure --directory standby --base-port 7111 >up.out; }
 start_standby
 "$kvctl" user init kvctl --profile standby/profile.json
-"$kvctl" local down --directory standby >down
+"$kvctl" local down --directory standby >down.out
 cat .kvstore/certs/ca.crt >>standby/certs/ca.crt
 # This application knows the addresses of both sites, and connects while only the primary is running.
 "$kvctl" watch tick --user app --timeout 2m --endpoints 127.0.0.1:7101,7111 --ca standby/certs/ca.crt \
@@ -87,7 +88,7 @@ wait $follower || fail "the follower failed"
 "$kvctl" put first 1 "${standby[@]}" >out
 [ "$("$kvctl" get last "${standby[@]}")" = 1 ] || fail "the successor lacks the last write"
 ! wait $backup && grep -q 'has replaced this cluster' backup.log || fail "the old primary's backup has not reported the promotion"
-"$kvctl" local down >down
+"$kvctl" local down >down.out
 ! wait $application && grep -q compacted watch.log || fail "the application has not signed in to the successor"
 
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"

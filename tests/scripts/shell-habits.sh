@@ -16,6 +16,7 @@ gives() {
   # machine.
   printed=${printed#kvctl: still working …$'\n'}
   same "$code" "$expected" "exit code of kvctl $*: $printed"
+  # shellcheck disable=SC2254 # The expected output is a pattern.
   case $printed in $output) ;; *) fail "kvctl $*: expected '$output', got '$printed'" ;; esac
 }
 kvctl local up --nodes 3 --directory "$directory/c" --base-port "$base_port"
@@ -80,6 +81,8 @@ same "$(kvctl get closed)" 4 "a value after a crash of all nodes"
 # does not, `timeout` stops it after 6 s with exit code 124.
 for node in 2 3; do kvctl local kill $node --directory "$directory/c"; done
 for words in "lock habits" "elect habits me"; do
-  code=0; timeout 6 "$kvctl" $words --wait 2s -- true 2>"$directory/err" || code=$?
+  code=0
+  # shellcheck disable=SC2086 # The command has several words.
+  timeout 6 "$kvctl" $words --wait 2s -- true 2>"$directory/err" || code=$?
   same $code 6 "kvctl $words --wait 2s without a quorum: $(cat "$directory/err")"
 done

@@ -9,7 +9,7 @@ transfers=$root/tests/KvStore.Transfers/bin/$configuration/net10.0/KvStore.Trans
 [ -f "$transfers" ] || build tests/KvStore.Transfers
 claim_cluster
 cd "$directory"
-trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down.out 2>&1 || cat down.out; rm -rf "$directory"' EXIT
 touch bank err
 diagnose() { cat bank err; tail -n 20 .kvstore/node-*/log; }
 
@@ -30,7 +30,7 @@ await_transfer() {
   done
 }
 
-"$kvctl" local up --base-port "$base_port" >up 2>>err || fail "the cluster did not start"
+"$kvctl" local up --base-port "$base_port" >up.out 2>>err || fail "the cluster did not start"
 # The transfer program ("the bank") runs until its standard input is closed. Its low priority leaves CPU time for nodes
 # that restart.
 mkfifo stop
@@ -42,7 +42,7 @@ read -r accounts total < <(awk '{ print $2, $NF; exit }' bank)
 for node in 1 2 3; do
   if [ $node -gt 1 ]; then
     # The restarted node must not inherit the pipe, which would keep the bank running.
-    "$kvctl" local up --base-port "$base_port" >up 2>>err {stop}>&- || fail "the killed node did not restart"
+    "$kvctl" local up --base-port "$base_port" >up.out 2>>err {stop}>&- || fail "the killed node did not restart"
   fi
   # The node is killed while these commands run.
   "$kvctl" backup create "backup$node" --timeout 60s >created 2>>err & backup=$!
@@ -59,10 +59,10 @@ exec {stop}>&-
 wait $bank || fail "the bank failed"
 
 for node in 1 2 3; do
-  "$kvctl" local down --wipe >down 2>>err
-  "$kvctl" local up --nodes 1 --base-port "$base_port" >up 2>>err || fail "the new cluster did not start"
+  "$kvctl" local down --wipe >down.out 2>>err
+  "$kvctl" local up --nodes 1 --base-port "$base_port" >up.out 2>>err || fail "the new cluster did not start"
   "$kvctl" restore "backup$node" --timeout 60s >restored 2>>err || fail "the restore failed"
-  "$kvctl" scan --timeout 60s >scan
-  has_all_money "restored backup $node" scan
+  "$kvctl" scan --timeout 60s >scan.out
+  has_all_money "restored backup $node" scan.out
 done
 echo "= $(tail -n 1 bank); 3 kills, and 3 exports and restored backups with a total of $total"

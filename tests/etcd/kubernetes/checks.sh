@@ -191,10 +191,10 @@ paged_list() {
 
 # Two events are already in the history when the watch starts, and two arrive while it runs.
 watch_from_version() {
-  local space=watch-${1,,} from watcher
+  local space=watch-${1,,} from
   k create namespace "$space" && from=$(k get --raw "$(path "$space" "$1")" | member resourceVersion) &&
     object "$1" "$space" a | k create -f - && k label "$1" -n "$space" a b=c || return
-  k get --raw "$(path "$space" "$1")?watch=1&resourceVersion=$from&timeoutSeconds=25" >"$work/watched" & watcher=$!
+  k get --raw "$(path "$space" "$1")?watch=1&resourceVersion=$from&timeoutSeconds=25" >"$work/watched" &
   watched() { same "$(events <"$work/watched")" "$1"; }
   within 10 watched 'ADDED:a MODIFIED:a' && k delete "$1" -n "$space" a && object "$1" "$space" b | k create -f - &&
     within 10 watched 'ADDED:a MODIFIED:a DELETED:a ADDED:b'
@@ -354,5 +354,6 @@ check 'namespace deletion' namespace_deletion
 check 'restart of the API server' restart
 check 'compaction' compaction
 check 'no complaints in the log' no_complaints
+# shellcheck disable=SC1090 # The caller chooses the file.
 [[ -z ${KUBE_MORE:-} ]] || . "$KUBE_MORE"
 finish

@@ -1,4 +1,5 @@
 # Sourced by checks.sh for standby-kubernetes.sh, which exports kvctl and base_port. The API server keeps running.
+# shellcheck disable=SC2034,SC2154 # This file shares its variables with checks.sh.
 standby_port=$((base_port + 3))
 standby=(--timeout 2m --endpoints "127.0.0.1:$standby_port")
 

@@ -1,4 +1,5 @@
 # Sourced after start_cluster by the scripts in tests/etcd that start and stop a Kubernetes API server themselves.
+# shellcheck disable=SC2154 # The scripts that source this file set the ports.
 trap 'status=$?; kill -KILL ${api_server:-} 2>/dev/null || true; set +e; (exit $status); stop_cluster' EXIT
 unset KUBERNETES_SERVICE_HOST KUBERNETES_MASTER
 kubernetes=${KUBE_HOME:-${XDG_CACHE_HOME:-$HOME/.cache}/kubernetes-${KUBE_VERSION:-1.34.3}}/bin
@@ -26,7 +27,7 @@ start_api_server() {
   eventually "the API server is ready" k get --raw /readyz
   eventually "the default namespace exists" k get namespace default
 }
-kill_api_server() { { kill -KILL $api_server; wait $api_server; } 2>/dev/null || true; api_server=; }
+kill_api_server() { { kill -KILL "$api_server"; wait "$api_server"; } 2>/dev/null || true; api_server=; }
 
 create() { k create configmap "$1" >/dev/null && k create secret generic "$1" >/dev/null; }
 
@@ -43,10 +44,10 @@ has_seen() { [ "$(names_in "$1")" = "$2" ]; }
 # forward_to PORT: forwards $forwarded_port to PORT with socat, which simulates a load balancer. socat gets its own
 # process group, so that `disconnect` can close all connections by killing that group.
 forward_to() {
-  setsid socat TCP-LISTEN:$forwarded_port,bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay \
+  setsid socat TCP-LISTEN:"$forwarded_port",bind=127.0.0.1,reuseaddr,fork,backlog=512,nodelay \
     TCP:127.0.0.1:"$1",nodelay 2>>socat.log &
   forwarder=$!
 }
-disconnect() { kill -- -$forwarder; wait $forwarder || true; }
+disconnect() { kill -- -"$forwarder"; wait "$forwarder" || true; }
 
 is_cached() { k get --raw "/api/v1/$1?resourceVersion=0" | grep "\"name\":\"$2\""; }

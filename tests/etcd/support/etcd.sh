@@ -1,5 +1,6 @@
 # Sourced after lib.sh by the scripts that run a real etcd beside the KvStore cluster. They use the etcd on the PATH.
-[ $mode != install ] || install_debian etcd-server etcd-client
+# shellcheck disable=SC2034,SC2154 # This file shares its variables with the scripts that source it.
+[ "$mode" != install ] || install_debian etcd-server etcd-client
 unset "${!ETCD_@}"
 
 need_etcd() {

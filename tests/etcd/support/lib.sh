@@ -1,8 +1,9 @@
 # Sourced by the etcd compatibility tests in tests/etcd, which are called proofs (see README.md). This file parses their
 # arguments and starts their clusters.
+proof=$(basename "$0" .sh)
+# shellcheck source=tools/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
-proof=$(basename "$0" .sh)
 subject=$proof
 unset "${!ETCDCTL_@}"
 export no_proxy=127.0.0.1,localhost${no_proxy:+,$no_proxy}

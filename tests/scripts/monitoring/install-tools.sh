@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs into artifacts/monitoring the programs that validate config/ and the CI workflows, evaluate the alerts and
-# serve S3. Programs that the machine already has are skipped. The others come from Debian and conda-forge, and no
-# service is started. As root, the script also installs strace.
+# Installs into artifacts/monitoring the programs that validate config/, the scripts and the CI workflows, evaluate the
+# alerts and serve S3. Programs that the machine already has are skipped. The others come from Debian and conda-forge,
+# and no service is started. As root, the script also installs strace.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 bin=$root/artifacts/monitoring/bin
@@ -14,6 +14,12 @@ if missing promtool || missing prometheus; then
   dpkg -x prometheus_*.deb debian
   mv debian/usr/bin/* "$bin"
   rm -r debian prometheus_*.deb
+fi
+if missing shellcheck; then
+  apt-get download -q shellcheck || { apt-get update -q; apt-get download -q shellcheck; }
+  dpkg -x shellcheck_*.deb debian
+  mv debian/usr/bin/shellcheck "$bin"
+  rm -r debian shellcheck_*.deb
 fi
 if missing strace && [ "$(id -u)" -eq 0 ]; then
   export DEBIAN_FRONTEND=noninteractive

@@ -41,7 +41,6 @@ if [ "$platform" = wine ]; then
   WINEDLLOVERRIDES=mscoree,mshtml='' winecfg -v win10 >"$home/wine.log" 2>&1
 else
   tested=(env KVSTORE_PLATFORM=portable "$program") backups='my backups/first' options=(--secure)
-  # shellcheck disable=SC2016
   holder=(sh -c 'echo $KVCTL_LOCK; exit 9')
   trap clean_up EXIT
 fi

@@ -1,5 +1,6 @@
 # Sourced after tools/lib.sh by the scripts that build programs against the product. Each start of MSBuild costs seconds,
 # so these functions reuse what the solution's build has made, and build many projects in one process.
+# shellcheck disable=SC2154 # tools/lib.sh sets root and configuration.
 
 # True if tools/test started this script. tools/test has then built the solution, and all its scripts share the
 # directory KV_RUN_DIRECTORY.
