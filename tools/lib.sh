@@ -216,7 +216,8 @@ build_planted() {
   local tool=$root/tests/KvStore.Planting/bin/Release/net10.0/KvStore.Planting.dll
   stale "$1" "$root/src" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
   echo "Building $2 with planted bugs …" >&2
-  build tests/KvStore.Planting
+  # tools/test has built this tool with the solution.
+  [ -n "${KV_RUN_DIRECTORY:-}" ] || build tests/KvStore.Planting
   dotnet "$tool" "$root" "$planted" || exit 1
   (root=$planted build "$2") || exit 1
   touch "$1"
@@ -229,7 +230,7 @@ kvtest_dll=$root/artifacts/kvtest/bin/kvtest/release/kvtest.dll
 build_kvtest() {
   stale "$kvtest_dll" "$root/tools/kvtest" || return 0
   dotnet build "$root/tools/kvtest" -c $configuration -v q -nologo -p:RunAnalyzers=false --disable-build-servers \
-    -clp:NoSummary --artifacts-path "$root/artifacts/kvtest" && touch "$kvtest_dll"
+    --artifacts-path "$root/artifacts/kvtest" && touch "$kvtest_dll"
 }
 
 # build_for_tests SOLUTION RUN_ANALYZERS: the first step of tools/test.
