@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
 
@@ -62,10 +63,16 @@ internal static class ConditionResults
     }
 
     private static int Count(Transaction transaction) =>
-        transaction.Compares.Count + Nested(transaction.Success.Concat(transaction.Failure)).Sum(Count);
+        transaction.Compares.Count + Nested(transaction.Success).Sum(Count) + Nested(transaction.Failure).Sum(Count);
 
-    private static IEnumerable<Transaction> Nested(IEnumerable<TransactionOperation> operations) =>
-        operations.Select(operation => operation.Transaction).Where(nested => nested is not null);
+    /// <summary>Every step of a commit calls this, so it allocates nothing for a branch without nesting.</summary>
+    private static Transaction[] Nested(RepeatedField<TransactionOperation> operations)
+    {
+        List<Transaction>? found = null;
+        for (var i = 0; i < operations.Count; i++)
+            if (operations[i].Transaction is { } nested) (found ??= []).Add(nested);
+        return found?.ToArray() ?? [];
+    }
 
     /// <param name="share">The share, or a transaction nested in it.</param>
     /// <param name="compares">The evaluator, or null in a branch that is known not to run.</param>

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -53,19 +52,21 @@ internal sealed class KeyLocks
     private static KeyLocks Of(KeyspaceId keyspace, IEnumerable<Transaction> transactions,
         IndexChanges? changes = null)
     {
-        KeyIntervalSet.Builder all = new(), exclusive = new();
-        var entries = changes?.Entries.Select(change => new AccessedKeys(change.Key, End: null, Writes: true)) ?? [];
-        foreach (var use in transactions.SelectMany(AccessedKeys.AllOf).Concat(entries))
-        {
-            Add(all, use.Key, use.End);
-            if (use.Writes) Add(exclusive, use.Key, use.End);
-        }
-        return new KeyLocks(keyspace, all.Build(), exclusive.Build());
+        List<AccessedKeys> uses = [];
+        foreach (var transaction in transactions) uses.AddRange(AccessedKeys.AllOf(transaction));
+        for (var i = 0; i < changes?.Entries.Count; i++) uses.Add(new(changes.Entries[i].Key, End: null, Writes: true));
+        var (all, writes) = (SetOf(uses), uses.FindAll(use => use.Writes));
+        return new KeyLocks(keyspace, all, writes.Count == uses.Count ? all : SetOf(writes));
     }
 
-    private static void Add(KeyIntervalSet.Builder set, ByteString key, ByteString? end)
+    private static KeyIntervalSet SetOf(List<AccessedKeys> uses)
     {
-        if (end is null) set.Add(key.Span);
-        else set.Add(key.Memory, end.Memory);
+        var set = new KeyIntervalSet.Builder();
+        foreach (var use in uses)
+        {
+            if (use.End is null) set.Add(use.Key.Span);
+            else set.Add(use.Key.Memory, use.End.Memory);
+        }
+        return set.Build();
     }
 }

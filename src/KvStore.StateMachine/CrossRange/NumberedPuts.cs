@@ -20,7 +20,8 @@ internal static class NumberedPuts
         var found = new CounterValues();
         foreach (var (range, share) in shares)
         {
-            foreach (var key in OperationsOf(share).Where(IsNumbered).Select(operation => operation.Put.Key).Distinct())
+            if (OperationsOf(share).FindAll(IsNumbered) is not { Count: > 0 } puts) continue;
+            foreach (var key in puts.Select(operation => operation.Put.Key).Distinct())
             {
                 long number = 0;
                 if (range.Descriptor.Contains(key.Span) && (!range.Store.TryReadNewest(key.Span, out var stored)
@@ -38,7 +39,7 @@ internal static class NumberedPuts
     /// </summary>
     public static IReadOnlyList<Transaction> WithoutRepeatedValues(IReadOnlyList<Transaction> shares)
     {
-        if (!Repetitions(shares).Any()) return shares;
+        if (shares.Count == 1 || !Repetitions(shares).Any()) return shares;
         List<Transaction> copies = [.. shares.Select(share => share.Clone())];
         foreach (var (_, repeated) in Repetitions(copies)) repeated.NumberedPut.Values.Clear();
         return copies;
@@ -64,12 +65,10 @@ internal static class NumberedPuts
 
     private static bool IsNumbered(TransactionOperation operation) => operation.Put?.Update?.NumberedPut is not null;
 
-    private static IEnumerable<TransactionOperation> OperationsOf(Transaction transaction)
+    private static List<TransactionOperation> OperationsOf(Transaction transaction)
     {
-        foreach (var operation in transaction.Success.Concat(transaction.Failure))
-        {
-            if (operation.Transaction is null) yield return operation;
-            else foreach (var nested in OperationsOf(operation.Transaction)) yield return nested;
-        }
+        List<TransactionOperation> all = [.. transaction.Success, .. transaction.Failure];
+        return all.TrueForAll(operation => operation.Transaction is null) ? all
+            : [.. all.SelectMany(operation => operation.Transaction is { } inner ? OperationsOf(inner) : [operation])];
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ParticipantExecutor(RangeTable ranges, PreparedTransaction
                 return null;
             shares.Add(new RangeOperations(range, Transaction.Parser.ParseFrom(share.Transaction)));
         }
-        NumberedPuts.RestoreValues(shares.Select(share => share.Transaction));
+        if (shares.Count > 1) NumberedPuts.RestoreValues(shares.Select(share => share.Transaction));
         return shares;
     }
 
