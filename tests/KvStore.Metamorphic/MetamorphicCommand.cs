@@ -1,6 +1,7 @@
+using System.CommandLine;
 using KvStore.Metamorphic.Failover;
-using KvStore.Shared.CommandLine;
 using KvStore.Simulation.Planting;
+using KvStore.Tools;
 
 namespace KvStore.Metamorphic;
 
@@ -21,38 +22,40 @@ internal static class MetamorphicCommand
     };
 
     private const string Usage = """
-        Usage: tools/simulate metamorphic [OPTION...]
         Runs one seeded sequence of client commands twice, undisturbed and with splits, moves, merges, restarts and a
         backup with restore, and compares the results.
-
-          --runs N      runs N seeds (default 10)
-          --from SEED   starts at this seed (default 1)
-          --seed SEED   runs only this seed
-          --trace       prints every step and disturbance
-          --updates     adds atomic updates, and an upgrade from cluster version 4
-          --indexes     adds secondary indexes to every seed instead of every fourth
-          --plant NAME  enables a planted bug
-          --plants all  requires that each planted bug that names this test is found
         """;
+
+    private static readonly ToolCommand Line = new("metamorphic", Usage);
+    private static readonly Option<ulong>
+        RunsOption = Line.Number<ulong>("--runs", 10, 1, uint.MaxValue, "The number of seeds"),
+        FromOption = Line.Number<ulong>("--from", 1, 0, uint.MaxValue, "The first seed");
+    private static readonly Option<ulong?>
+        SeedOption = Line.OptionalNumber<ulong>("--seed", 0, uint.MaxValue, "Runs only this seed");
+    private static readonly Option<string?>
+        PlantOption = Line.Text("--plant", "Enables a planted bug"),
+        PlantsOption = Line.Choice<string?>("--plants", null, ["all"],
+            "With the value all, requires that each planted bug that names this test is found");
+    private static readonly Option<bool>
+        TraceOption = Line.Flag("--trace", "Prints every step and disturbance"),
+        UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and an upgrade from cluster version 4"),
+        IndexesOption = Line.Flag("--indexes", "Adds secondary indexes to every seed instead of every fourth");
 
     public static async Task<int> RunAsync(string[] words, TextWriter output, TextWriter errors)
     {
         try
         {
-            var arguments = new Arguments(words, ["runs", "from", "seed", "plant", "plants"],
-                ["trace", "updates", "indexes", "help"]);
-            if (arguments.Has("help"))
+            var parsed = Line.ParseOrThrow([.. words.Where(word => word != "--help")]);
+            if (words.Contains("--help"))
             {
-                output.WriteLine(Usage);
+                Line.WriteHelp(output);
                 return Passed;
             }
-            if (Plants.All.Count == 0 && (arguments.Has("plant") || arguments.Has("plants")))
+            if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
                 throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
-            if (arguments.Text("plants") is { } which)
-                return which == "all" ? await FindPlantsAsync(output)
-                    : throw new UsageException($"--plants {which}: expected 'all'");
-            if (arguments.Text("plant") is { } name) Plants.Set(PlantCommand.Parse(name));
-            return await RunSeedsAsync(arguments, output);
+            if (parsed.GetValue(PlantsOption) is not null) return await FindPlantsAsync(output);
+            if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
+            return await RunSeedsAsync(parsed, output);
         }
         catch (UsageException e)
         {
@@ -61,15 +64,15 @@ internal static class MetamorphicCommand
         }
     }
 
-    private static async Task<int> RunSeedsAsync(Arguments arguments, TextWriter output)
+    private static async Task<int> RunSeedsAsync(ParseResult parsed, TextWriter output)
     {
-        var only = arguments.Number("seed", 0, uint.MaxValue);
-        var first = only ?? arguments.Number("from", 0, uint.MaxValue) ?? 1;
-        var runs = only is null ? arguments.Number("runs", 1, uint.MaxValue) ?? 10 : 1;
-        var plant = arguments.Text("plant") is { } name ? $" --plant {name}" : "";
-        var (scenario, option) = arguments.Has("updates") ? (Scenario.Updates, " --updates")
-            : arguments.Has("indexes") ? (Scenario.Indexes, " --indexes") : (default(Scenario?), "");
-        var trace = arguments.Has("trace") ? output : null;
+        var only = parsed.GetValue(SeedOption);
+        var first = only ?? parsed.GetValue(FromOption);
+        var runs = only is null ? parsed.GetValue(RunsOption) : 1;
+        var plant = parsed.GetValue(PlantOption) is { } name ? $" --plant {name}" : "";
+        var (scenario, option) = parsed.GetValue(UpdatesOption) ? (Scenario.Updates, " --updates")
+            : parsed.GetValue(IndexesOption) ? (Scenario.Indexes, " --indexes") : (default(Scenario?), "");
+        var trace = parsed.GetValue(TraceOption) ? output : null;
         var (coverage, failures) = (new Coverage(), 0UL);
         for (var seed = first; seed < first + runs; seed++)
         {

@@ -1,4 +1,5 @@
-using KvStore.Shared.CommandLine;
+using System.CommandLine;
+using KvStore.Tools;
 
 namespace KvStore.Metamorphic;
 
@@ -8,13 +9,18 @@ internal sealed class SeedsCommand(string name, Func<ulong, Task<string>> run)
 {
     private const int Passed = 0, Failed = 1, UsageError = 64;
 
+    private static readonly ToolCommand Line = new("seeds");
+    private static readonly Option<ulong>
+        RunsOption = Line.Number<ulong>("--runs", 10, 1, uint.MaxValue),
+        FromOption = Line.Number<ulong>("--from", 1, 0, uint.MaxValue);
+
     public async Task<int> RunAsync(string[] words, TextWriter output, TextWriter errors)
     {
         try
         {
-            var arguments = new Arguments(words, ["runs", "from"], []);
-            var first = arguments.Number("from", 0, uint.MaxValue) ?? 1;
-            var (runs, passed) = (arguments.Number("runs", 1, uint.MaxValue) ?? 10, 0UL);
+            var parsed = Line.ParseOrThrow(words);
+            var first = parsed.GetValue(FromOption);
+            var (runs, passed) = (parsed.GetValue(RunsOption), 0UL);
             for (var seed = first; seed < first + runs; seed++)
                 if (await RunSeedAsync(seed, output)) passed++;
             output.WriteLine($"{passed} of {runs} seeds passed");

@@ -18,7 +18,7 @@ public sealed class PlantedCopy(string root)
     private static readonly string[] Folders =
     [
         "src", "tests/KvStore.Simulation", "tests/KvStore.Metamorphic", "tests/KvStore.Cli.Tests/SimulatedBackups",
-        "jepsen/KvStore.Linearizability",
+        "jepsen/KvStore.Linearizability", "tools/Shared",
     ];
     private static readonly string[] Files =
     [

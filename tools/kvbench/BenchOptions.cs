@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -24,26 +25,17 @@ internal enum LoadKind
 /// <summary>The options of one measurement.</summary>
 internal sealed record BenchOptions
 {
-    public const string Usage = """
+    public static readonly ToolCommand Line = ClusterAccess.NewCommand("kvbench", """
         Measures one load on one target and prints one line of JSON.
 
         kvbench --target session|unary|etcd|dotnext --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
 
-          --op put|get|txn64     txn64 (etcd only): transactions of 64 puts, counted as puts (default put)
+          --op txn64             (etcd only) transactions of 64 puts, counted as puts
           --op transfer          transactions that compare and write two keys, which only their caller uses
           --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync and
                                  ShareCommit. There is no warm-up, and the measurement lasts until the last call has
                                  returned.
           --op hotadd            the same with blind increments (AddAsync)
-          --hot-ranges 1|2       the number of ranges in which those two keys lie (default 2)
-          --callers N            calls at once (default 64)
-          --keys N               different keys (default 10000)
-          --fill yes|no          write them all before gets (default yes)
-          --key-bytes N          (default 16)
-          --value-bytes N        (default 100)
-          --seconds N            measured time (default 5)
-          --warm-up-seconds N    before it (default 2)
-          --server-pids N,N      also reports the CPU time per operation of these processes
 
         kvbench suite --help     starts clusters and compares them (tools/bench)
         kvbench watch --help     measures watches
@@ -52,7 +44,28 @@ internal sealed record BenchOptions
         kvbench train --help     runs the loads for the native compiler's profile
 
         Exit codes: 0 measured, 1 failed or more than 1 % errors, 2 wrong usage.
-        """;
+        """);
+
+    private static readonly Option<int>
+        CallersOption = Line.Number("--callers", 64, 1, 100_000, "Concurrent calls"),
+        KeysOption = Line.Number("--keys", 10000, 1, 100_000_000, "Distinct keys"),
+        HotRangesOption = Line.Number("--hot-ranges", 2, 1, 2, "The ranges that hold the two hot keys"),
+        KeyBytesOption = Line.Number("--key-bytes", 16, 12, 4096, "The size of a key"),
+        ValueBytesOption = Line.Number("--value-bytes", 100, 0, 1 << 20, "The size of a value");
+
+    private static readonly Option<double>
+        SecondsOption = Line.Number("--seconds", 5, 0.1, 3600, "The measured time"),
+        WarmUpSecondsOption = Line.Number<double>("--warm-up-seconds", 2, 0, 3600, "The time before it");
+
+    private static readonly Option<TargetKind?> TargetOption =
+        Line.Choice<TargetKind?>("--target", null, [.. Enum.GetValues<TargetKind>()], "The system and its API");
+
+    private static readonly Option<LoadKind> LoadOption =
+        Line.Choice("--op", LoadKind.Put, Enum.GetValues<LoadKind>(), "put, get, or one of the loads above");
+
+    private static readonly Option<string?>
+        FillOption = Line.Choice<string?>("--fill", "yes", ["yes", "no"], "Whether all keys are written before gets"),
+        ServersOption = Line.Text("--server-pids", "The processes whose CPU time is reported, separated by commas");
 
     public required TargetKind Target { get; init; }
 
@@ -86,25 +99,23 @@ internal sealed record BenchOptions
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static BenchOptions Parse(string[] args)
     {
-        var arguments = new Arguments(args, null, []);
+        var parsed = Line.ParseOrThrow(args);
         var options = new BenchOptions
         {
-            Target = Arguments.Named<TargetKind>("target",
-                arguments.Text("target") ?? throw new UsageException("--target is missing; see kvbench --help")),
-            Cluster = new ClusterAccess(arguments),
-            Load = Arguments.Named<LoadKind>("op", arguments.Text("op") ?? "put"),
-            Callers = arguments.Integer("callers", 64, 1, 100_000),
-            Keys = arguments.Integer("keys", 10000, 1, 100_000_000),
-            HotRanges = arguments.Integer("hot-ranges", 2, 1, 2),
-            Fills = (arguments.Text("fill") ?? "yes") switch { "yes" => true, "no" => false,
-                var other => throw new UsageException($"--fill is '{other}'; expected yes or no") },
-            KeyBytes = arguments.Integer("key-bytes", 16, 12, 4096),
-            ValueBytes = arguments.Integer("value-bytes", 100, 0, 1 << 20),
-            Seconds = arguments.Real("seconds", 5, 0.1, 3600),
-            WarmUpSeconds = arguments.Real("warm-up-seconds", 2, 0, 3600),
-            Servers = [.. arguments.Text("server-pids")?.Split(',').Select(ProcessOf) ?? []],
+            Target = parsed.GetValue(TargetOption)
+                ?? throw new UsageException("--target is missing; see kvbench --help"),
+            Cluster = new ClusterAccess(parsed),
+            Load = parsed.GetValue(LoadOption),
+            Callers = parsed.GetValue(CallersOption),
+            Keys = parsed.GetValue(KeysOption),
+            HotRanges = parsed.GetValue(HotRangesOption),
+            Fills = parsed.GetValue(FillOption) == "yes",
+            KeyBytes = parsed.GetValue(KeyBytesOption),
+            ValueBytes = parsed.GetValue(ValueBytesOption),
+            Seconds = parsed.GetValue(SecondsOption),
+            WarmUpSeconds = parsed.GetValue(WarmUpSecondsOption),
+            Servers = [.. parsed.GetValue(ServersOption)?.Split(',').Select(ProcessOf) ?? []],
         };
-        arguments.RejectUnread("kvbench --help");
         if ((long)options.Keys * options.KeyBytes > Array.MaxLength)
             throw new UsageException(
                 $"--keys {options.Keys} of --key-bytes {options.KeyBytes} are more than {Array.MaxLength} bytes");

@@ -3,21 +3,26 @@ using KvStore.Bench.Suite;
 
 if (args is ["suite"] || (args is ["suite", ..] && args.Contains("--help")))
 {
-    Console.WriteLine(SuiteOptions.Usage);
+    SuiteCommand.WriteHelp(Console.Out);
     return 0;
 }
 if (args.Length == 0 || args.Contains("--help"))
 {
-    Console.WriteLine(args switch { ["watch", ..] => WatchBenchOptions.Usage, ["leases", ..] => LeaseBenchOptions.Usage,
-        ["connect", ..] => ConnectBench.Usage, ["train", ..] => TrainingLoad.Usage, _ => BenchOptions.Usage });
-    Console.WriteLine(ClusterAccess.Usage);
+    var command = args switch { ["watch", ..] => WatchBenchOptions.Line, ["leases", ..] => LeaseBenchOptions.Line,
+        ["connect", ..] => ConnectBench.Line, ["train", ..] => TrainingLoad.Line, _ => BenchOptions.Line };
+    command.WriteHelp(Console.Out);
     return 0;
 }
 try
 {
     if (args is ["suite", var checkout, .. var suite])
     {
-        BenchSuite.Run(new Checkout(checkout), SuiteOptions.Parse(suite), Console.Out);
+        BenchSuite.Run(new Checkout(checkout), SuiteCommand.Parse(suite), Console.Out);
+        return 0;
+    }
+    if (args is ["baselines", .. var selection])
+    {
+        Console.WriteLine(string.Join(' ', SuiteCommand.Parse(selection).DefaultBaselines));
         return 0;
     }
     if (args is ["table", var lines])

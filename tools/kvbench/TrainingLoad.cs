@@ -1,3 +1,4 @@
+using System.CommandLine;
 using KvStore.Bench.Data;
 using KvStore.Bench.Suite;
 using KvStore.Bench.Suite.EtcdApi;
@@ -13,27 +14,27 @@ namespace KvStore.Bench;
 /// </summary>
 internal static class TrainingLoad
 {
-    public const string Usage = """
+    public static readonly ToolCommand Line = ClusterAccess.NewCommand("train", """
         Puts and gets keys through the HTTP API of all nodes. It then loads JSON documents, gets and scans them, and
         gets, lists and updates objects through the etcd API. It measures nothing, and serves to record the native
         compiler's profile on a cluster without TLS.
 
         kvbench train --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
+        """);
 
-          --gigabytes N          the size of the documents, which all lie in one range (default 0.15)
-          --seconds N            the duration of each of the six loads (default 5)
-        """;
+    private static readonly Option<double>
+        GigabytesOption = Line.Number("--gigabytes", 0.15, 0.001, 100, "The size of the documents, all in one range"),
+        SecondsOption = Line.Number("--seconds", 5, 0.1, 3600, "The duration of each of the six loads");
 
     private const int Callers = 64, Listers = 4, Objects = 10_000, ScanKeysMax = 1000;
 
     /// <exception cref="BenchException">An operation failed.</exception>
     public static async Task RunAsync(string[] args, TextWriter output)
     {
-        var (arguments, documents) = (new Arguments(args, null, []), RecordSet.Json(RecordSet.OneRange));
+        var (parsed, documents) = (Line.ParseOrThrow(args), RecordSet.Json(RecordSet.OneRange));
         var (cluster, keys) =
-            (new ClusterAccess(arguments), documents.CountOf(arguments.Real("gigabytes", 0.15, 0.001, 100)));
-        var time = TimeSpan.FromSeconds(arguments.Real("seconds", 5, 0.1, 3600));
-        arguments.RejectUnread("kvbench train --help");
+            (new ClusterAccess(parsed), documents.CountOf(parsed.GetValue(GigabytesOption)));
+        var time = TimeSpan.FromSeconds(parsed.GetValue(SecondsOption));
 
         using var http = new HttpStore();
         Report("HTTP puts and gets", await LoadDriver.RunClosedAsync(async caller =>

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics;
 using KvStore.Client;
 using KvStore.Jepsen.Processes;
@@ -16,18 +17,29 @@ internal static class AgeingSoak
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RoundTimeMax = TimeSpan.FromMinutes(5), StandbyLagMax = TimeSpan.FromMinutes(2);
 
+    private static readonly ToolCommand Line = new("ageing");
+    private static readonly Option<TimeSpan>
+        TimeOption = Line.Duration("--time", TimeSpan.FromHours(1), TimeSpan.FromMinutes(1), TimeSpan.FromDays(30));
+    private static readonly Option<string?>
+        OnlyOption = Line.Text("--only"),
+        PlantOption = Line.Text("--plant"),
+        ServerOption = Line.Text("--server"),
+        DirectoryOption = Line.Text("--directory");
+
+    // The suite passes --seed to every command, but this command makes no random choices.
+    static AgeingSoak() => Line.Text("--seed");
+
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
-        // The suite passes --seed to every command, but this command makes no random choices.
-        var arguments = new Arguments(rest, "time", "only", "plant", "server", "directory", "seed");
-        var time = arguments.Duration("time", TimeSpan.FromHours(1), TimeSpan.FromMinutes(1), TimeSpan.FromDays(30));
-        var series = (arguments.Text("only")?.Split(',').Distinct().Select(Named) ?? Measure.All)
+        var parsed = Line.ParseOrThrow(rest);
+        var time = parsed.GetValue(TimeOption);
+        var series = (parsed.GetValue(OnlyOption)?.Split(',').Distinct().Select(Named) ?? Measure.All)
             .ToDictionary(measure => measure, _ => new List<double>());
         var options = new ClusterOptions
         {
-            Server = arguments.Server(), Environment = Settings(arguments.Text("plant")),
+            Server = parsed.Server(ServerOption), Environment = Settings(parsed.GetValue(PlantOption)),
             Directory = Path.GetFullPath(
-                arguments.Text("directory") ?? Directory.CreateTempSubdirectory("kvstore-ageing-").FullName),
+                parsed.GetValue(DirectoryOption) ?? Directory.CreateTempSubdirectory("kvstore-ageing-").FullName),
         };
         output.WriteLine($"Three nodes and a standby with 512 MiB each, in {options.Directory}");
         output.WriteLine(Row(measure => measure.Name));
@@ -43,7 +55,7 @@ internal static class AgeingSoak
         output.WriteLine(growth.Count > 0 ? GrowthVerdict
             : $"No measure rose in the second half of {series.Values.First().Count} rounds.");
         if (growth.Count > 0) return 1;
-        if (!arguments.Has("directory")) Directory.Delete(options.Directory, recursive: true);
+        if (parsed.GetValue(DirectoryOption) is null) Directory.Delete(options.Directory, recursive: true);
         return 0;
 
         string Row(Func<Measure, string> cell) => string.Concat(series.Keys.Select(each => $"{cell(each),12}"));

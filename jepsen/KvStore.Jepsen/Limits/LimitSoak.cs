@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics;
 using KvStore.Jepsen.Limits.Fills;
 using KvStore.Jepsen.Processes;
@@ -13,32 +14,36 @@ internal static class LimitSoak
     public const string Usage =
         "soak limits [--size full|small] [--memory enough|short] [--api all|NAME,…] [--only all|NAME,…] [--every N]";
 
+    private static readonly ToolCommand Line = new("limits");
+    private static readonly Option<string?>
+        SizeOption = Line.Choice<string?>("--size", "full", ["full", "small"]),
+        MemoryOption = Line.Choice<string?>("--memory", null, ["enough", "short"]),
+        ApiOption = Line.Text("--api"),
+        OnlyOption = Line.Text("--only"),
+        ServerOption = Line.Text("--server"),
+        DirectoryOption = Line.Text("--directory");
+    private static readonly Option<int?> EveryOption = Line.OptionalNumber("--every", 1, 100);
+
+    // The suite passes --seed to every command, but this command makes no random choices.
+    static LimitSoak() => Line.Text("--seed");
+
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
-        // Accept --seed but ignore it. The suite passes a seed to every command, and this command makes no random
-        // choices.
-        var arguments =
-            new Arguments(rest, "size", "memory", "api", "only", "every", "server", "directory", "seed");
-        var sizes = arguments.Text("size") switch
-        {
-            null or "full" => LimitSizes.Full,
-            "small" => LimitSizes.Small,
-            var other => throw new UsageException($"--size {other}: expected full or small"),
-        };
-        LimitSizes[] rounds = arguments.Text("memory") switch
+        var parsed = Line.ParseOrThrow(rest);
+        var sizes = parsed.GetValue(SizeOption) == "small" ? LimitSizes.Small : LimitSizes.Full;
+        LimitSizes[] rounds = parsed.GetValue(MemoryOption) switch
         {
             null => [sizes, sizes.WithShortMemory()],
             "enough" => [sizes],
-            "short" => [sizes.WithShortMemory()],
-            var other => throw new UsageException($"--memory {other}: expected enough or short"),
+            _ => [sizes.WithShortMemory()],
         };
-        var apis = arguments.Text("api") is { } names and not "all" ? names.Split(',') : null;
-        var (server, began, peaks) = (arguments.Server(), Stopwatch.GetTimestamp(), new List<string>());
+        var apis = parsed.GetValue(ApiOption) is { } names and not "all" ? names.Split(',') : null;
+        var (server, began, peaks) = (parsed.Server(ServerOption), Stopwatch.GetTimestamp(), new List<string>());
         foreach (var round in rounds)
         {
-            var limits = Choose(arguments.Text("only") ?? (round == LimitSizes.Full ? "all" : null), round);
-            var every = arguments.Integer("every", limits.Count, 1, 100);
-            var directory = arguments.Text("directory") is { } parent
+            var limits = Choose(parsed.GetValue(OnlyOption) ?? (round == LimitSizes.Full ? "all" : null), round);
+            var every = parsed.GetValue(EveryOption) ?? limits.Count;
+            var directory = parsed.GetValue(DirectoryOption) is { } parent
                 ? Path.Combine(parent, $"{round.MemoryMebibytes}")
                 : Directory.CreateTempSubdirectory("kvstore-limits-").FullName;
             output.WriteLine($"Three nodes with {round.MemoryMebibytes} MiB each, in {directory}");

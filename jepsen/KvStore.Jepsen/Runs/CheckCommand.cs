@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text;
 using KvStore.Jepsen.Workloads;
 using KvStore.Linearizability;
@@ -9,6 +10,11 @@ internal static class CheckCommand
 {
     public const string Usage = "check FILE [--workload NAME] [--timeline FILE.html]";
 
+    private static readonly ToolCommand Line = new("check");
+    private static readonly Option<string?>
+        WorkloadOption = Line.Text("--workload"),
+        TimelineOption = Line.Text("--timeline");
+
     /// <returns>The exit code: 0 if the history is linearizable, and 1 if it is not or the result is unknown.</returns>
     /// <exception cref="UsageException">An option is invalid, or a line of the history is malformed.</exception>
     public static int Run(IReadOnlyList<string> rest, TextWriter output, CancellationToken cancellationToken)
@@ -16,8 +22,8 @@ internal static class CheckCommand
         if (rest.Count == 0 || rest[0].StartsWith("--", StringComparison.Ordinal))
             throw new UsageException($"usage: {Usage}");
         var file = rest[0];
-        var arguments = new Arguments([.. rest.Skip(1)], "workload", "timeline");
-        var workload = WorkloadList.Find(arguments.Text("workload") ?? "register");
+        var parsed = Line.ParseOrThrow([.. rest.Skip(1)]);
+        var workload = WorkloadList.Find(parsed.GetValue(WorkloadOption) ?? "register");
         HistoryCheckResult judgement;
         try
         {
@@ -32,7 +38,7 @@ internal static class CheckCommand
             throw new UsageException($"{file}: cannot be read: {e.Message}");
         }
 
-        if (arguments.Text("timeline") is { } page)
+        if (parsed.GetValue(TimelineOption) is { } page)
         {
             using var writer = new StreamWriter(page, append: false, new UTF8Encoding(false));
             Timeline.Write(judgement.Drawn, writer);

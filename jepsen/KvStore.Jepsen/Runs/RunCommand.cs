@@ -1,3 +1,4 @@
+using System.CommandLine;
 using KvStore.Jepsen.Nemeses;
 using KvStore.Jepsen.Network;
 using KvStore.Jepsen.Processes;
@@ -13,20 +14,45 @@ internal static class RunCommand
         + "[--out DIR] [--set NAME=VALUE[,…]] [--processors N] "
         + "[--plant NAME] [--secure] [--followers] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
         + "[--jitter 20ms] [--bandwidth MIB]";
-    private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
+    private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24), DelayMax = TimeSpan.FromMilliseconds(400);
+
+    private static readonly ToolCommand Line = new("run");
+    private static readonly Option<string?>
+        WorkloadOption = Line.Text("--workload"),
+        NemesisOption = Line.Text("--nemesis");
+    private static readonly Option<TimeSpan>
+        TimeOption = Line.Duration("--time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeMax);
+    private static readonly Option<int?> NodesOption = Line.Choice<int?>("--nodes", null, [1, 3, 5]);
+    private static readonly Option<int> ClientsOption = Line.Number("--clients", 9, 3, 100);
+    private static readonly Option<int?> SeedOption = Line.OptionalNumber("--seed", 0, int.MaxValue);
+    private static readonly Option<string?>
+        OutOption = Line.Text("--out"),
+        PlantOption = Line.Text("--plant"),
+        ServerOption = Line.Text("--server"),
+        SetOption = Line.Text("--set"),
+        KvctlOption = Line.Text("--kvctl"),
+        UpgradeFromOption = Line.Text("--upgrade-from"),
+        RegionsOption = Line.Text("--regions");
+    private static readonly Option<TimeSpan>
+        RoundTripOption = Line.Duration("--round-trip", RegionLayout.Usual.RoundTrip, TimeSpan.Zero, DelayMax),
+        JitterOption = Line.Duration("--jitter", TimeSpan.Zero, TimeSpan.Zero, DelayMax);
+    private static readonly Option<int?>
+        BandwidthOption = Line.OptionalNumber("--bandwidth", 1, 1024),
+        ProcessorsOption = Line.OptionalNumber("--processors", 1, 256);
+    private static readonly Option<bool>
+        SecureOption = Line.Flag("--secure"),
+        FollowersOption = Line.Flag("--followers");
 
     /// <returns>The exit code: 0 if the verdict is linearizable, otherwise 1.</returns>
     /// <exception cref="UsageException">An option is invalid.</exception>
     public static async Task<int> RunAsync(IReadOnlyList<string> rest, TextWriter output,
         CancellationToken cancellationToken)
     {
-        var arguments = new Arguments(rest,
-            ["workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server", "set", "kvctl",
-                "upgrade-from", "regions", "round-trip", "jitter", "bandwidth", "processors"], ["secure", "followers"]);
-        var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
+        var parsed = Line.ParseOrThrow(rest);
+        var workload = WorkloadList.Find(parsed.GetValue(WorkloadOption) ?? "cas");
         var nemeses =
             NemesisList.Find(
-                arguments.Text("nemesis")
+                parsed.GetValue(NemesisOption)
                     ?? throw new UsageException(
                         "--nemesis is missing; expected one of "
                         + $"{string.Join(", ", NemesisList.All.Select(n => n.Name))}, none"));
@@ -35,25 +61,25 @@ internal static class RunCommand
             throw new UsageException(
                 $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
         if (nemeses.Any(n => n is RecoveryNemesis)) workload = QuorumLossHistory.Adapt(workload);
-        var isSecure = arguments.Has("secure");
+        var isSecure = parsed.GetValue(SecureOption);
         if (isSecure && !workload.SupportsTls)
             throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");
-        if (arguments.Has("followers") && !workload.PicksNodes)
+        if (parsed.GetValue(FollowersOption) && !workload.PicksNodes)
             throw new UsageException(
                 $"--followers: the workload {workload.Name} cannot choose its nodes; use http or etcd");
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
-        if (arguments.EarlierServer() is { } earlier)
-            nemeses = [.. nemeses, new UpgradeNemesis(earlier, arguments.Server(), nemeses)];
-        var directory = arguments.Text("out")
+        if (parsed.EarlierServer(UpgradeFromOption) is { } earlier)
+            nemeses = [.. nemeses, new UpgradeNemesis(earlier, parsed.Server(ServerOption), nemeses)];
+        var directory = parsed.GetValue(OutOption)
             ?? Path.Combine(ResultsDirectory(),
                 FormattableString.Invariant(
                     $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{workload.Name}-{string.Join('-', nemeses.Select(n => n.Name).DefaultIfEmpty("none"))}"));
         if (Directory.Exists(directory) || File.Exists(directory))
             throw new UsageException($"--out {directory}: already exists");
-        var nodes = arguments.OneOf("nodes", nemeses.Any(n => n.MovesReplicas) ? 5 : 3, 1, 3, 5);
+        var nodes = parsed.GetValue(NodesOption) ?? (nemeses.Any(n => n.MovesReplicas) ? 5 : 3);
         if (nodes == 1 && nemeses.FirstOrDefault(n => n is not (KillNemesis or MoveNemesis)) is { } needy)
             throw new UsageException($"--nodes 1: the nemesis {needy.Name} needs at least three nodes");
-        var regions = RegionLayout.From(arguments, nodes);
+        var regions = ReadRegions(parsed, nodes);
         if ((regions is not null || nemeses.Any(n => n.NeedsRegions))
             && nemeses.FirstOrDefault(n => n is UpgradeNemesis or PacketNemesis) is { } unfit)
             throw new UsageException($"regions cannot be combined with {unfit.Name}, because they need proxies "
@@ -62,20 +88,36 @@ internal static class RunCommand
         {
             Workload = workload,
             Nemeses = nemeses,
-            Time = arguments.Duration("time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeMax),
+            Time = parsed.GetValue(TimeOption),
             Nodes = nodes,
             Regions = regions,
-            Clients = arguments.Integer("clients", 9, 3, 100),
-            Seed = arguments.Integer("seed", Environment.TickCount & int.MaxValue, 0, int.MaxValue),
+            Clients = parsed.GetValue(ClientsOption),
+            Seed = parsed.GetValue(SeedOption) ?? (Environment.TickCount & int.MaxValue),
             Directory = Path.GetFullPath(directory),
-            Server = arguments.Server(),
-            Kvctl = isSecure || workload.NeedsTls ? arguments.Kvctl() : null,
-            CallsFollowers = arguments.Has("followers"),
-            Plant = arguments.Text("plant"),
-            Settings = ParseSettings(arguments.Text("set")),
-            Processors = (int?)arguments.Number("processors", 1, 256),
+            Server = parsed.Server(ServerOption),
+            Kvctl = isSecure || workload.NeedsTls ? parsed.Kvctl(KvctlOption) : null,
+            CallsFollowers = parsed.GetValue(FollowersOption),
+            Plant = parsed.GetValue(PlantOption),
+            Settings = ParseSettings(parsed.GetValue(SetOption)),
+            Processors = parsed.GetValue(ProcessorsOption),
         };
         return (await JepsenRun.RunAsync(options, output, cancellationToken)).ExitCode;
+    }
+
+    /// <returns>Null if the command line has none of the options.</returns>
+    private static RegionLayout? ReadRegions(ParseResult parsed, int nodes)
+    {
+        Option[] options = [RegionsOption, RoundTripOption, JitterOption, BandwidthOption];
+        if (!options.Any(option => parsed.GetResult(option) is { Implicit: false })) return null;
+        var names = parsed.GetValue(RegionsOption)?.Split(',') ?? RegionLayout.Usual.Names;
+        if (names.Contains("") || names.Distinct().Count() < 2 || names.Count > nodes)
+            throw new UsageException(
+                $"--regions {parsed.GetValue(RegionsOption)}: expected 2 to {nodes} regions, such as eu,us,ap");
+        return new RegionLayout(names)
+        {
+            RoundTrip = parsed.GetValue(RoundTripOption), Jitter = parsed.GetValue(JitterOption),
+            BytesPerSecond = (parsed.GetValue(BandwidthOption) ?? 0L) << 20,
+        };
     }
 
     private static Dictionary<string, string> ParseSettings(string? text)

@@ -1,8 +1,21 @@
+using System.CommandLine;
+
 namespace KvStore.Jepsen.Soak;
 
 /// <summary>Settings of <c>soak kill</c> and <c>soak power</c>.</summary>
 internal sealed record CrashSoakOptions
 {
+    private static readonly ToolCommand Line = new("crash");
+    private static readonly Option<int>
+        RoundsOption = Line.Number("--rounds", 20, 1, 1_000_000),
+        NodesOption = Line.Number("--nodes", 3, 1, 5),
+        WritersOption = Line.Number("--writers", 16, 1, 10_000),
+        SeedOption = Line.Number("--seed", 1, 0, int.MaxValue);
+    private static readonly Option<int?> AllEveryOption = Line.OptionalNumber("--all-every", 0, 1_000_000);
+    private static readonly Option<string?>
+        DirectoryOption = Line.Text("--directory"),
+        ServerOption = Line.Text("--server");
+
     public required CrashKind Kind { get; init; }
     public int Rounds { get; init; } = 20;
     public int Nodes { get; init; } = 3;
@@ -16,17 +29,17 @@ internal sealed record CrashSoakOptions
     /// <exception cref="UsageException">An option is invalid.</exception>
     public static CrashSoakOptions Read(CrashKind kind, IReadOnlyList<string> rest)
     {
-        var arguments = new Arguments(rest, "rounds", "nodes", "writers", "all-every", "seed", "directory", "server");
+        var parsed = Line.ParseOrThrow(rest);
         return new CrashSoakOptions
         {
             Kind = kind,
-            Rounds = arguments.Integer("rounds", 20, 1, 1_000_000),
-            Nodes = arguments.Integer("nodes", 3, 1, 5),
-            Writers = arguments.Integer("writers", 16, 1, 10_000),
-            AllEvery = arguments.Integer("all-every", kind == CrashKind.Kill ? 10 : 1, 0, 1_000_000),
-            Seed = arguments.Integer("seed", 1, 0, int.MaxValue),
-            Directory = arguments.Text("directory"),
-            Server = arguments.Server(),
+            Rounds = parsed.GetValue(RoundsOption),
+            Nodes = parsed.GetValue(NodesOption),
+            Writers = parsed.GetValue(WritersOption),
+            AllEvery = parsed.GetValue(AllEveryOption) ?? (kind == CrashKind.Kill ? 10 : 1),
+            Seed = parsed.GetValue(SeedOption),
+            Directory = parsed.GetValue(DirectoryOption),
+            Server = parsed.Server(ServerOption),
         };
     }
 }

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using KvStore.Jepsen.Nemeses;
 using KvStore.Jepsen.Reports;
@@ -10,25 +11,37 @@ namespace KvStore.Jepsen.Soak;
 /// <summary>Runs every workload under every nemesis sequentially, and then prints a table of the verdicts.</summary>
 internal static class MatrixSoak
 {
+    private static readonly ToolCommand Line = new("soak");
+    private static readonly Option<TimeSpan>
+        TimeOption = Line.Duration("--time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
+    private static readonly Option<string?>
+        WorkloadOption = Line.Text("--workload"),
+        NemesisOption = Line.Text("--nemesis"),
+        OutOption = Line.Text("--out"),
+        ServerOption = Line.Text("--server");
+    private static readonly Option<int>
+        NodesOption = Line.Choice("--nodes", 3, [3, 5]),
+        ClientsOption = Line.Number("--clients", 9, 3, 100);
+    private static readonly Option<int?> SeedOption = Line.OptionalNumber("--seed", 0, int.MaxValue - 10_000);
+
     /// <returns>The exit code: 0 if at least one run took place and all were linearizable, otherwise 1.</returns>
     /// <exception cref="UsageException">An option is invalid.</exception>
     public static async Task<int> RunAsync(IReadOnlyList<string> rest, TextWriter output,
         CancellationToken cancellationToken)
     {
-        var arguments = new Arguments(rest, "time", "workload", "nemesis", "nodes", "clients", "seed", "out", "server");
-        var workloads = arguments.Text("workload") is { } names
+        var parsed = Line.ParseOrThrow(rest);
+        var workloads = parsed.GetValue(WorkloadOption) is { } names
             ? [.. names.Split(',').Select(WorkloadList.Find)] : WorkloadList.All;
-        var nemeses = arguments.Text("nemesis") is { } chosen ? NemesisList.Find(chosen)
+        var nemeses = parsed.GetValue(NemesisOption) is { } chosen ? NemesisList.Find(chosen)
             : [.. NemesisList.All.Where(nemesis => nemesis is not RecoveryNemesis)];
         var directory =
             Path.GetFullPath(
-                arguments.Text("out")
+                parsed.GetValue(OutOption)
                     ?? Path.Combine(RunCommand.ResultsDirectory(),
                         FormattableString.Invariant($"{DateTime.UtcNow:yyyyMMdd-HHmmss}-soak")));
         if (Directory.Exists(directory)) throw new UsageException($"--out {directory}: already exists");
-        var time =
-            arguments.Duration("time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        var seed = arguments.Integer("seed", Environment.TickCount & int.MaxValue, 0, int.MaxValue - 10_000);
+        var time = parsed.GetValue(TimeOption);
+        var seed = parsed.GetValue(SeedOption) ?? (Environment.TickCount & int.MaxValue);
         var lines = new List<string>();
         var (ran, failed) = (0, 0);
         var failovers = new List<TimeSpan>();
@@ -47,11 +60,11 @@ internal static class MatrixSoak
                     Workload = nemesis is RecoveryNemesis ? QuorumLossHistory.Adapt(workload) : workload,
                     Nemeses = [nemesis],
                     Time = time,
-                    Nodes = arguments.OneOf("nodes", 3, 3, 5),
-                    Clients = arguments.Integer("clients", 9, 3, 100),
+                    Nodes = parsed.GetValue(NodesOption),
+                    Clients = parsed.GetValue(ClientsOption),
                     Seed = seed++,
                     Directory = Path.Combine(directory, $"{workload.Name}-{nemesis.Name}"),
-                    Server = arguments.Server(),
+                    Server = parsed.Server(ServerOption),
                 }, output, cancellationToken);
                 ran++;
                 failovers.AddRange(result.Failover.Times);

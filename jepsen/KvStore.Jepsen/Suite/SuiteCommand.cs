@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using KvStore.Jepsen.Runs;
 
@@ -15,26 +16,37 @@ internal static class SuiteCommand
     /// <summary>Whether a run exposes a violation depends on the timing of real processes, so it is repeated.</summary>
     private const int ViolationAttemptsMax = 3;
 
+    private static readonly ToolCommand Line = new("suite");
+    private static readonly Option<int> SeedOption = Line.Number("--seed", 1, 0, SeedMax);
+    private static readonly Option<string?>
+        TableOption = Line.Text("--table"),
+        PreviousOption = Line.Text("--previous"),
+        PlantedOption = Line.Text("--planted");
+    private static readonly Option<bool> FullOption = Line.Flag("--full");
+
     /// <returns>The exit code: 0 if every run had its expected outcome, otherwise 1.</returns>
     /// <exception cref="UsageException">An option or a line of the table is invalid.</exception>
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
         var group = rest is [[not '-', ..] first, ..] ? first : null;
-        var arguments =
-            new Arguments(rest[(group is null ? 0 : 1)..], ["seed", "table", "previous", "planted"], ["full"]);
-        var table = SuiteRun.Parse(File.ReadLines(arguments.Text("table")
+        var parsed = Line.ParseOrThrow(rest[(group is null ? 0 : 1)..]);
+        var table = SuiteRun.Parse(File.ReadLines(parsed.GetValue(TableOption)
             ?? throw new UsageException("--table is missing; expected the path of jepsen/suite.txt")));
         if (group is not null && !table.Exists(run => run.Group == group))
             throw new UsageException($"{group}: there is no such group; expected one of "
                 + string.Join(", ", table.Select(run => run.Group).Distinct()));
-        var seed = arguments.Integer("seed", 1, 0, SeedMax);
+        var seed = parsed.GetValue(SeedOption);
         var failed = 0;
         // A run's seed depends on its position in the whole table, so it is the same when its group runs alone.
         foreach (var (index, run) in table.Index().Where(row => group is null || row.Item.Group == group))
         {
-            if (run.IsFullSize && !arguments.Has("full")) continue;
+            if (run.IsFullSize && !parsed.GetValue(FullOption)) continue;
             var line = string.Join(' ', run.Command);
-            var command = run.Command.Select(word => word is ['{', .. var name, '}'] ? arguments.Text(name) : word);
+            var command = run.Command.Select(word => word switch
+            {
+                "{previous}" => parsed.GetValue(PreviousOption), "{planted}" => parsed.GetValue(PlantedOption),
+                _ => word,
+            });
             if (run.Condition == SuiteCondition.Root && !Environment.IsPrivilegedProcess)
                 output.WriteLine($"skipped {line}: it needs root");
             else if (command.Contains(null))

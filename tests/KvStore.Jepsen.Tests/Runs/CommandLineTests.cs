@@ -62,12 +62,13 @@ public sealed class CommandLineTests : IDisposable
             () => SoakCommand.RunAsync(["--workload", "nothing"], _output, CancellationToken.None));
 
     [Fact]
-    public void Undeclared_options_may_be_repeated_but_must_be_read()
+    public void A_command_that_allows_repeats_takes_the_last_value_and_still_refuses_unknown_options()
     {
-        var arguments = new Arguments(["--rate", "1", "--quick", "--rate", "2.5", "--rte", "3"], null, ["quick"]);
-        Assert.Equal(2.5, arguments.Real("rate", 0, 1, 10));
-        Assert.Equal("--rte: unknown option; see help",
-            Assert.Throws<UsageException>(() => arguments.RejectUnread("help")).Message);
+        var command = new ToolCommand("tool") { AllowsRepeats = true };
+        var rate = command.Number<double>("--rate", 0, 1, 10);
+        Assert.Equal(2.5, command.ParseOrThrow(["--rate", "1", "--rate", "2.5"]).GetValue(rate));
+        Assert.Equal("--rte: unknown option; expected one of --rate",
+            Assert.Throws<UsageException>(() => command.ParseOrThrow(["--rte", "3"])).Message);
     }
 
     [Theory]
@@ -75,9 +76,12 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("1.5s", 1.5)]
     [InlineData("2500ms", 2.5)]
     [InlineData("30", 30)]
-    public void Times_have_units(string text, double seconds) =>
-        Assert.Equal(TimeSpan.FromSeconds(seconds),
-            new Arguments(["--time", text], "time").Duration("time", default, TimeSpan.Zero, TimeSpan.FromHours(1)));
+    public void Times_have_units(string text, double seconds)
+    {
+        var command = new ToolCommand("tool");
+        var time = command.Duration("--time", default, TimeSpan.Zero, TimeSpan.FromHours(1));
+        Assert.Equal(TimeSpan.FromSeconds(seconds), command.ParseOrThrow(["--time", text]).GetValue(time));
+    }
 
     [Fact]
     public void Check_tells_the_verdict_of_a_history_by_its_exit_code()

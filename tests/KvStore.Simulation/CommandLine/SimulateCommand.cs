@@ -1,3 +1,4 @@
+using System.CommandLine;
 using KvStore.Simulation.Balancing;
 using KvStore.Simulation.Consensus;
 using KvStore.Simulation.Membership;
@@ -18,42 +19,57 @@ internal static class SimulateCommand
     private const string Whole = "cluster";
 
     private const string Help = """
-        usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
-                        [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
-                        [--paged-index] [--encryption] [--upgrade] [--forward]
-               simulate --batch    reads one of these command lines per line of standard input
-               simulate metamorphic [--help]
-          --seed N        runs one seed; --trace prints a readable log of every event
-          --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
-          --runs N        runs N seeds (default: 10)
-          --hours H       runs seeds until H hours were simulated
-          --minutes M     runs seeds until M minutes have passed
-          --commits N     stops early when N transactions have committed across groups
-          --from SEED     sets the first seed (default: 1)
-          --workload      runs only the named workloads: {0}
-          --seconds S     sets the simulated seconds under faults (default: 150)
-          --clients C     sets the number of clients
-          --without F     omits planned faults by number, such as 3,5-9
-          --faults NAMES  plans only these kinds of faults, such as memory,kill
-          --one-machine   gives all nodes the address of one machine
-          --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
-          --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
-          --regions       spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole
-          --policies      changes placement policies on five nodes, and implies --regions and --move-ranges
-          --paged-index   gives the nodes a tiny index budget, and also flips bits in their index pages
-          --encryption    encrypts the files, changes the keys at most starts, and rewrites the files meanwhile
-          --upgrade       starts at the previous cluster version, and raises it during the faults
-          --forward       sends most calls through another node, which forwards them in peer frames
-          --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
-          --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
-                          --seed varies the data, and --seconds cuts each phase short without judging it
-          --plant NAME    enables a planted bug (docs/internals/decisions/correctness-testing.md);
-                          an unknown name lists all
-          --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds);
-                          --world restricts the search, and --seconds limits it per bug (default: 120)
-        exit codes: 0 passed, 1 violation, 2 stuck cluster, 64 usage error
+        Simulates a cluster under faults from a seed (docs/internals/decisions/correctness-testing.md).
+        simulate --batch reads one command line per line of standard input. See also simulate metamorphic --help.
+        Exit codes: 0 passed, 1 violation, 2 stuck cluster, 64 usage error.
         """;
+
+    private static readonly ToolCommand Line = new("simulate", Help);
+    private static readonly Option<ulong?>
+        SeedOption = Line.OptionalNumber<ulong>("--seed", 0, ulong.MaxValue, "Runs one seed"),
+        RunsOption = Line.OptionalNumber<ulong>("--runs", 1, 1_000_000_000, "The number of seeds (default: 10)"),
+        FromOption = Line.OptionalNumber<ulong>("--from", 0, ulong.MaxValue / 2, "Sets the first seed (default: 1)"),
+        MinutesOption = Line.OptionalNumber<ulong>("--minutes", 1, 100_000, "Runs for so many minutes"),
+        HoursOption = Line.OptionalNumber<ulong>("--hours", 1, 1_000_000, "Runs until so many hours were simulated"),
+        CommitsOption = Line.OptionalNumber<ulong>("--commits", 1, long.MaxValue,
+            "Stops early when so many transactions have committed across groups"),
+        SecondsOption = Line.OptionalNumber<ulong>("--seconds", 1, 1_000_000,
+            "Sets the simulated seconds under faults (default: 150)"),
+        ClientsOption = Line.OptionalNumber<ulong>("--clients", 1, 1000, "Sets the number of clients");
+    private static readonly Option<string?>
+        WorkloadOption = Line.Text("--workload",
+            "Runs only the named workloads: " + string.Join(", ", WorkloadNames)),
+        WithoutOption = Line.Text("--without", "Omits planned faults by number, such as 3,5-9"),
+        FaultsOption = Line.Text("--faults", "Plans only these kinds of faults, such as memory,kill"),
+        WorldOption = Line.Text("--world",
+            "Simulates a cluster, or one Raft group of a kind: " + string.Join(", ", RandomFaults.Kinds.Keys)),
+        PlantOption = Line.Text("--plant", "Enables a planted bug; an unknown name lists all"),
+        PlantsOption = Line.Text("--plants",
+            "Searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds); "
+            + "--world restricts the search, and --seconds limits it per bug (default: 120)");
+    private static readonly Option<bool>
+        TraceOption = Line.Flag("--trace", "Prints a readable log of every event of one seed"),
+        ShrinkOption = Line.Flag("--shrink", "Minimizes a failing seed: less time, fewer faults and fewer clients"),
+        OneMachineOption = Line.Flag("--one-machine", "Gives all nodes the address of one machine"),
+        SpareNodesOption = Line.Flag("--spare-nodes",
+            "Uses four to six nodes that join, leave and lose disks, with three replicas per group"),
+        MoveRangesOption = Line.Flag("--move-ranges",
+            "Splits, moves and merges ranges at random; clients keep stale maps"),
+        RegionsOption = Line.Flag("--regions",
+            "Spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole"),
+        PoliciesOption = Line.Flag("--policies",
+            "Changes placement policies on five nodes, and implies --regions and --move-ranges"),
+        LargeClusterOption = Line.Flag("--large-cluster",
+            "Runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges; "
+            + "--seed varies the data, and --seconds cuts each phase short without judging it"),
+        PagedIndexOption = Line.Flag("--paged-index",
+            "Gives the nodes a tiny index budget, and also flips bits in their index pages"),
+        EncryptionOption = Line.Flag("--encryption",
+            "Encrypts the files, changes the keys at most starts, and rewrites the files meanwhile"),
+        UpgradeOption = Line.Flag("--upgrade",
+            "Starts at the previous cluster version, and raises it during the faults"),
+        ForwardOption = Line.Flag("--forward",
+            "Sends most calls through another node, which forwards them in peer frames");
 
     private static IReadOnlyList<string> WorkloadNames =>
         [.. WorkloadList.Names, MembershipRun.Name, QuorumLossRun.Name];
@@ -64,16 +80,10 @@ internal static class SimulateCommand
         {
             if (args is ["--help"] or ["-h"])
             {
-                output.WriteLine(
-                    string.Format(System.Globalization.CultureInfo.InvariantCulture, Help,
-                        string.Join(", ", WorkloadNames), string.Join(", ", RandomFaults.Kinds.Keys)));
+                Line.WriteHelp(output);
                 return 0;
             }
-            return (int)Run(new Arguments(args,
-                ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant", "faults",
-                    "plants", "world", "commits"],
-                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
-                    "large-cluster", "paged-index", "encryption", "upgrade", "forward"]), output);
+            return (int)Run(Line.ParseOrThrow(args), output);
         }
         catch (UsageException wrong)
         {
@@ -82,76 +92,81 @@ internal static class SimulateCommand
         }
     }
 
-    private static SimulationVerdict Run(Arguments arguments, TextWriter output)
+    private static SimulationVerdict Run(ParseResult parsed, TextWriter output)
     {
-        if (Plants.All.Count == 0 && (arguments.Has("plant") || arguments.Has("plants")))
+        if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
             throw new UsageException(
                 "--plant: this build has no planted bugs; tools/simulate --plant builds one that has");
-        if (arguments.Has("large-cluster")) return RunLargeCluster(arguments, output);
-        if (arguments.Text("plants") is { } names) return RunPlants(names, arguments, output);
-        if (arguments.Text("plant") is { } name) Plants.Set(PlantCommand.Parse(name));
-        if (arguments.Text("world") is { } kind && kind != Whole) return RunGroups(kind, arguments, output);
-        var options = OptionsOf(arguments, output);
+        if (parsed.GetValue(LargeClusterOption)) return RunLargeCluster(parsed, output);
+        if (parsed.GetValue(PlantsOption) is { } names) return RunPlants(names, parsed, output);
+        if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
+        if (parsed.GetValue(WorldOption) is { } kind && kind != Whole) return RunGroups(kind, parsed, output);
+        var options = OptionsOf(parsed, output);
         var explorer = new Explorer(output);
-        if (arguments.Number("seed", 0, ulong.MaxValue) is { } seed)
+        if (parsed.GetValue(SeedOption) is { } seed)
         {
-            if (arguments.Has("runs") || arguments.Has("hours") || arguments.Has("minutes") || arguments.Has("from"))
+            if (Array.Exists([RunsOption, HoursOption, MinutesOption, FromOption], o => parsed.GetValue(o) is not null))
                 throw new UsageException(
                     "--seed runs one seed: it does not go with --runs, --from, --hours or --minutes");
-            if (!arguments.Has("shrink")) return explorer.Run(seed, new Limits(1, null, null), options);
+            if (!parsed.GetValue(ShrinkOption)) return explorer.Run(seed, new Limits(1, null, null), options);
             if (options.Trace is not null) throw new UsageException("--shrink: does not go with --trace");
             return new Shrinker(seed, output).Run(options);
         }
-        if (options.Trace is not null || arguments.Has("shrink"))
+        if (options.Trace is not null || parsed.GetValue(ShrinkOption))
             throw new UsageException($"--{(options.Trace is null ? "shrink" : "trace")}: needs --seed");
-        var runs = arguments.Number("runs", 1, 1_000_000_000);
-        var time = arguments.Number("minutes", 1, 100_000) is { } minutes
+        var runs = parsed.GetValue(RunsOption);
+        var time = parsed.GetValue(MinutesOption) is { } minutes
             ? TimeSpan.FromMinutes(minutes) : (TimeSpan?)null;
-        var simulated = arguments.Number("hours", 1, 1_000_000) is { } hours
+        var simulated = parsed.GetValue(HoursOption) is { } hours
             ? TimeSpan.FromHours(hours) : (TimeSpan?)null;
         var limits = new Limits(runs ?? (time is null && simulated is null ? RunsDefault : null), time, simulated)
         {
-            Commits = arguments.Number("commits", 1, long.MaxValue),
+            Commits = parsed.GetValue(CommitsOption),
         };
-        return explorer.Run(arguments.Number("from", 0, ulong.MaxValue / 2) ?? 1, limits, options);
+        return explorer.Run(parsed.GetValue(FromOption) ?? 1, limits, options);
     }
 
-    private static SimulationVerdict RunLargeCluster(Arguments arguments, TextWriter output) =>
-        new LargeClusterRun((int)(arguments.Number("seed", 0, int.MaxValue) ?? 1), output)
+    private static SimulationVerdict RunLargeCluster(ParseResult parsed, TextWriter output) =>
+        new LargeClusterRun((int)(AtMost(parsed, SeedOption, int.MaxValue) ?? 1), output)
         {
-            PhaseTime = arguments.Number("seconds", 1, 1_000_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
+            PhaseTime = parsed.GetValue(SecondsOption) is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
         }.Run() ? SimulationVerdict.Passed : SimulationVerdict.Stuck;
 
-    private static SimulationVerdict RunPlants(string names, Arguments arguments, TextWriter output)
+    private static SimulationVerdict RunPlants(string names, ParseResult parsed, TextWriter output)
     {
         if (names == "pinned") return PlantPins.Verify(output);
-        TimeSpan? limit = arguments.Number("seconds", 1, 10_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
+        TimeSpan? limit = AtMost(parsed, SecondsOption, 10_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
         var bugs = names == "all" ? PlantCommand.Simulated : PlantCommand.Parse(names);
-        return PlantCommand.Search(bugs, limit, arguments.Text("world"), output);
+        return PlantCommand.Search(bugs, limit, parsed.GetValue(WorldOption), output);
     }
 
-    private static SimulationVerdict RunGroups(string kind, Arguments arguments, TextWriter output)
+    private static SimulationVerdict RunGroups(string kind, ParseResult parsed, TextWriter output)
     {
         if (!RandomFaults.Kinds.ContainsKey(kind))
             throw new UsageException(
                 $"--world {kind}: unknown; known are {Whole}, {string.Join(", ", RandomFaults.Kinds.Keys)}");
-        var seed = arguments.Number("seed", 0, int.MaxValue / 2);
-        return new GroupExplorer(output).Run(kind, seed ?? arguments.Number("from", 0, int.MaxValue / 2) ?? 1,
-            seed is null ? arguments.Number("runs", 1, 1_000_000) ?? RunsDefault : 1);
+        var seed = AtMost(parsed, SeedOption, int.MaxValue / 2);
+        return new GroupExplorer(output).Run(kind, seed ?? AtMost(parsed, FromOption, int.MaxValue / 2) ?? 1,
+            seed is null ? AtMost(parsed, RunsOption, 1_000_000) ?? RunsDefault : 1);
     }
 
-    private static SimulationOptions OptionsOf(Arguments arguments, TextWriter output)
+    /// <summary>Reads an option for a kind of run that has a lower limit than the option itself.</summary>
+    private static ulong? AtMost(ParseResult parsed, Option<ulong?> option, ulong max) =>
+        parsed.GetValue(option) is var value && value > max
+            ? throw new UsageException($"{option.Name} {value}: expected at most {max}") : value;
+
+    private static SimulationOptions OptionsOf(ParseResult parsed, TextWriter output)
     {
         var options = new SimulationOptions
         {
-            Trace = arguments.Has("trace") ? output : null, Workload = arguments.Text("workload"),
-            Clients = (int?)arguments.Number("clients", 1, 1000), OnOneMachine = arguments.Has("one-machine"),
-            OnlyFaults = arguments.Text("faults")?.Split(',') ?? [],
-            HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
-            MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
-            Encrypts = arguments.Has("encryption"), Forwards = arguments.Has("forward"),
-            PagesIndex = arguments.Has("paged-index"), Upgrades = arguments.Has("upgrade"),
-            HasRegions = arguments.Has("regions") || arguments.Has("policies"),
+            Trace = parsed.GetValue(TraceOption) ? output : null, Workload = parsed.GetValue(WorkloadOption),
+            Clients = (int?)parsed.GetValue(ClientsOption), OnOneMachine = parsed.GetValue(OneMachineOption),
+            OnlyFaults = parsed.GetValue(FaultsOption)?.Split(',') ?? [],
+            HasSpareNodes = parsed.GetValue(SpareNodesOption), ChangesPolicies = parsed.GetValue(PoliciesOption),
+            MovesRanges = parsed.GetValue(MoveRangesOption) || parsed.GetValue(PoliciesOption),
+            Encrypts = parsed.GetValue(EncryptionOption), Forwards = parsed.GetValue(ForwardOption),
+            PagesIndex = parsed.GetValue(PagedIndexOption), Upgrades = parsed.GetValue(UpgradeOption),
+            HasRegions = parsed.GetValue(RegionsOption) || parsed.GetValue(PoliciesOption),
         };
         foreach (var name in options.Workload?.Split(',') ?? [])
             if (!WorkloadNames.Contains(name))
@@ -164,9 +179,9 @@ internal static class SimulateCommand
             throw new UsageException($"--move-ranges: the workload {unable} needs fixed ranges");
         if (options is { HasRegions: true, Workload: MembershipRun.Name or QuorumLossRun.Name })
             throw new UsageException($"--regions: the workload {options.Workload} has no regions");
-        if (arguments.Number("seconds", 1, 1_000_000) is { } seconds)
+        if (parsed.GetValue(SecondsOption) is { } seconds)
             options = options with { Duration = TimeSpan.FromSeconds(seconds) };
-        if (arguments.Text("without") is { } without)
+        if (parsed.GetValue(WithoutOption) is { } without)
             options = options with
             {
                 WithoutFaults = NumberRanges.Parse(without)

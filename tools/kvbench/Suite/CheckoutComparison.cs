@@ -36,19 +36,17 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     }
 
     /// <summary>
-    /// Compares this checkout's CPU time with the checkout named by <c>--against</c>, and returns the results as rows
-    /// of a <see cref="TargetTable"/>.
+    /// Compares this checkout's CPU time with a baseline, as rows of a <see cref="TargetTable"/>.
     /// </summary>
     /// <param name="operations">The operations to measure, or null for puts and gets.</param>
     /// <param name="prepare">Changes this checkout's cluster before the first measurement.</param>
-    public static List<TargetResult> AgainstTarget(Workspace workspace, int pairs, double ratioMax,
-        string[]? operations = null, Action<LocalCluster>? prepare = null)
+    public static List<TargetResult> AgainstTarget(Workspace workspace, Checkout? other, double ratioMax,
+        string[]? operations, Action<LocalCluster>? prepare)
     {
         var target = $"at most {ratioMax:N2} times";
-        if (workspace.Options.OtherCheckout is not { } root)
+        if (other is null)
             return [new("CPU time per operation", "not measured without --against", null, target, null)];
-        using var paired = workspace.With(workspace.Options with { Rounds = pairs });
-        var other = new Checkout(root);
+        using var paired = workspace.With(workspace.Options with { Rounds = workspace.Sizes.Pairs });
         var comparison = new CheckoutComparison(paired, other) { Operations = operations, Prepare = prepare };
         return comparison.Compare(Console.Error).ConvertAll(load =>
             new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",

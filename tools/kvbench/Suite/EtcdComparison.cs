@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 namespace KvStore.Bench.Suite;
 
 /// <summary>Compares throughput and latency with etcd.</summary>
-internal sealed class EtcdComparison(Workspace workspace, Floors floors)
+internal sealed class EtcdComparison(Workspace workspace)
 {
     private readonly Measurements _measurements = new(workspace);
     private readonly SuiteOptions _options = workspace.Options;
 
-    public void Run(TextWriter output)
+    public Floors Run(TextWriter output)
     {
-        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
+        var etcdVersion = _options.Etcd.Version;
         for (var round = 1; round <= _options.Rounds; round++)
         {
             Console.Error.WriteLine($"round {round}/{_options.Rounds}");
@@ -21,7 +21,9 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
             + $"rounds of {_options.Seconds} s; nodes that lead groups: {(int)_options.Leaders}; 16 B keys, 100 B "
             + "values, fsync on, clients and servers on the same machine.\n");
         _measurements.Table.Write(output);
+        var floors = new Floors();
         floors.Add(_measurements.Table, _options.Leaders, _options.Callers, etcdVersion);
+        return floors;
     }
 
     /// <summary>The stores take turns, because the speed of a shared machine changes within minutes.</summary>

@@ -16,10 +16,21 @@ internal sealed class MeasuredLoad(IServers servers, Func<int, ValueTask> operat
     public static async Task MeasureInTurnAsync(Workspace workspace, int callers, params IList<MeasuredLoad> loads)
     {
         var options = workspace.Options;
-        foreach (var load in loads)
-            await load.RunAsync(workspace, callers, Math.Min(options.WarmUpSeconds, options.Seconds));
+        foreach (var load in loads) await load.WarmUpAsync(workspace, callers);
         for (var round = 0; round < options.Rounds; round++)
             foreach (var load in loads) load._rounds.Add(await load.RunAsync(workspace, callers, options.Seconds));
+    }
+
+    /// <summary>Like <see cref="MeasureInTurnAsync"/>, but the order of the two loads alternates.</summary>
+    public static async Task MeasureInPairsAsync(Workspace workspace, int callers, MeasuredLoad ours,
+        MeasuredLoad other)
+    {
+        await other.WarmUpAsync(workspace, callers);
+        await ours.WarmUpAsync(workspace, callers);
+        var pairs = await Pairs.MeasureAsync(workspace.Options.Rounds, ours, other,
+            load => load.RunAsync(workspace, callers, workspace.Options.Seconds));
+        ours._rounds.AddRange(pairs.Select(pair => pair.Ours));
+        other._rounds.AddRange(pairs.Select(pair => pair.Other));
     }
 
     public double Median(Func<LoadResult, double> figure) => BenchTable.Median(_rounds.Select(figure));
@@ -29,6 +40,9 @@ internal sealed class MeasuredLoad(IServers servers, Func<int, ValueTask> operat
     /// </summary>
     public double RatioTo(MeasuredLoad baseline, Func<LoadResult, double> figure) =>
         BenchTable.Median(_rounds.Zip(baseline._rounds, (ours, theirs) => figure(ours) / figure(theirs)));
+
+    private Task<LoadResult> WarmUpAsync(Workspace workspace, int callers) =>
+        RunAsync(workspace, callers, Math.Min(workspace.Options.WarmUpSeconds, workspace.Options.Seconds));
 
     private Task<LoadResult> RunAsync(Workspace workspace, int callers, double seconds) =>
         servers.MeasureAsync(async () =>

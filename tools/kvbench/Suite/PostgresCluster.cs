@@ -30,11 +30,6 @@ internal sealed class PostgresCluster : IServers, IDisposable
             + $"Max Auto Prepare=16;Maximum Pool Size={_options.Callers.Max()}").Build();
     }
 
-    /// <inheritdoc cref="PeerProgram.WantedVersion"/>
-    public static string? WantedVersion(SuiteOptions options) => new PeerProgram("PostgreSQL", "postgres",
-        options.PostgresDirectory is null ? null : PathOf(options, "postgres"), "postgres",
-        "conda-forge's postgresql").WantedVersion(options);
-
     public static PostgresCluster Start(Workspace workspace, int standbys)
     {
         var cluster = new PostgresCluster(workspace);
@@ -88,7 +83,7 @@ internal sealed class PostgresCluster : IServers, IDisposable
     }
 
     private static string PathOf(SuiteOptions options, string program) =>
-        Path.Combine(options.PostgresDirectory ?? "", program);
+        Path.Combine(Path.GetDirectoryName(options.Postgres.File)!, program);
 
     private static bool IsPermanent(string process)
     {

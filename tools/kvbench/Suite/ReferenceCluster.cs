@@ -28,9 +28,6 @@ internal sealed class ReferenceCluster : IServers, IDisposable
 
     public IEnumerable<Process> Nodes() => _nodes;
 
-    /// <inheritdoc cref="PeerProgram.WantedVersion"/>
-    public static string? WantedEtcdVersion(SuiteOptions options) => options.Etcd.WantedVersion(options);
-
     /// <summary>
     /// Starts three etcd nodes. With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/>
     /// does not support.

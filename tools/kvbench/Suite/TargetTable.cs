@@ -3,66 +3,83 @@ using System.Diagnostics;
 namespace KvStore.Bench.Suite;
 
 /// <summary>Measures the rows of a benchmark in turn, and prints each result with its target and verdict.</summary>
-/// <param name="heading">The sentence above the table, which describes the setup.</param>
-/// <param name="reductions">
-/// Descriptions of the options that are set below the full size that the targets assume.
-/// </param>
-internal sealed class TargetTable(string heading, IEnumerable<string> reductions)
+internal static class TargetTable
 {
-    public bool HasEtcdColumn { get; init; }
-
-    /// <summary>The name of the system that the benchmark compares with, which is the heading of its column.</summary>
-    public string PeerName { get; init; } = "etcd";
-
     /// <summary>
     /// Logs each row's results as soon as they are known, and prints the table at the end. A row that fails does not
     /// stop the others, and an interrupted run prints the rows it has.
     /// </summary>
     /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public async Task MeasureAsync<TRow>(TRow[] rows, Func<TRow, Task<List<TargetResult>>> measure, TextWriter output,
-        CancellationToken interrupted) where TRow : struct, Enum
+    public static async Task MeasureAsync(Workspace workspace, TextWriter output)
     {
+        var (options, benchmark) = (workspace.Options, workspace.Options.Benchmark);
+        var peer = benchmark.Peer(options);
+        var heading = $"{Environment.ProcessorCount} cores for servers and clients"
+            + (peer is null ? "" : $", {peer.Version ?? $"no {peer.Name}"}")
+            + $"; medians of {options.Rounds} rounds of {options.Seconds} s. {benchmark.Heading(options)}";
+        if (string.Join(", ", options.Sizes.Reductions(benchmark, options.Rows)) is { Length: > 0 } reduced)
+            heading += $"\nThis run is reduced: {reduced}.";
         List<TargetResult> results = [];
         try
         {
-            foreach (var row in rows)
+            foreach (var group in benchmark.Groups.Where(group => group.Rows.Intersect(options.Rows).Any()))
             {
-                var (name, clock, first) = (row.ToString().ToLowerInvariant(), Stopwatch.StartNew(), results.Count);
-                Console.Error.WriteLine($"row {name}");
-                try
-                {
-                    results.AddRange(await measure(row));
-                }
-                catch (Exception e)
-                {
-                    interrupted.ThrowIfCancellationRequested();
-                    if (e is not BenchException) Console.Error.WriteLine(e);
-                    results.Add(TargetResult.Failed(name, e));
-                }
-                foreach (var result in results[first..]) Console.Error.WriteLine(Line(result));
-                Console.Error.WriteLine($"row {name} took {clock.Elapsed.TotalSeconds:N0} s");
+                var setup = group.CreateSetup(workspace);
+                await using var clusters = setup as IAsyncDisposable;
+                foreach (var row in group.Rows.Intersect(options.Rows))
+                    results.AddRange(await MeasureRowAsync(workspace, row, setup, peer?.Name));
             }
         }
         finally
         {
-            Write(output, results);
+            Write(output, heading, results, peer?.Name);
         }
-        if (results.Count(result => result.IsMet == false) is > 0 and var missed)
-            throw new BenchException($"{missed} of {results.Count} targets were missed.");
+        var missed =
+            results.Count(each => each.Fault is not null || (benchmark.EnforcesTargets && each.IsMet == false));
+        if (missed > 0) throw new BenchException($"{missed} of {results.Count} targets were missed.");
     }
 
-    private void Write(TextWriter output, List<TargetResult> results)
+    /// <param name="peer">The heading of the column for another database, or null for no such column.</param>
+    public static void Write(TextWriter output, string heading, IEnumerable<TargetResult> results, string? peer = null)
     {
-        output.WriteLine($"\n{heading}");
-        if (string.Join(", ", reductions) is { Length: > 0 } reduced)
-            output.WriteLine($"This run is reduced: {reduced}.");
-        output.WriteLine($"\n| load | measured |{(HasEtcdColumn ? $" {PeerName} |" : "")} target | target met |");
-        output.WriteLine($"|---|---|{(HasEtcdColumn ? "---|" : "")}---|---|");
-        foreach (var result in results) output.WriteLine(Line(result));
+        output.WriteLine($"\n{heading}\n");
+        output.WriteLine($"| load | measured |{(peer is null ? "" : $" {peer} |")} target | target met |");
+        output.WriteLine($"|---|---|{(peer is null ? "" : "---|")}---|---|");
+        foreach (var result in results) output.WriteLine(Line(result, peer));
         output.WriteLine();
     }
 
-    private string Line(TargetResult result) =>
-        $"| {result.Load} | {result.Measured} |{(HasEtcdColumn ? $" {result.Etcd ?? "n/a"} |" : "")} {result.Target} "
-        + $"| {result.IsMet switch { true => "yes", false => "no", _ => result.Target == "none" ? "" : "unknown" }} |";
+    private static async Task<List<TargetResult>> MeasureRowAsync(Workspace workspace, Row row, object setup,
+        string? peer)
+    {
+        Console.Error.WriteLine($"row {row.Name}");
+        var clock = Stopwatch.StartNew();
+        List<TargetResult> results;
+        try
+        {
+            results = await row.MeasureAsync(setup,
+                row.GivenBaseline(workspace.Options) ?? workspace.Checkout.FindRelease(row.Baseline));
+        }
+        catch (Exception e)
+        {
+            workspace.Interrupted.ThrowIfCancellationRequested();
+            if (e is not BenchException) Console.Error.WriteLine(e);
+            results = [TargetResult.Failed(row.Name, e)];
+        }
+        foreach (var result in results) Console.Error.WriteLine(Line(result, peer));
+        Console.Error.WriteLine($"row {row.Name} took {clock.Elapsed.TotalSeconds:N0} s");
+        return results;
+    }
+
+    private static string Line(TargetResult result, string? peer)
+    {
+        var fault = result.Fault is null ? "" : $"; failed: {result.Fault.ReplaceLineEndings(" ")}";
+        var verdict = result switch
+        {
+            { Fault: not null } or { IsMet: false } => "no", { IsMet: true } => "yes", { Target: "none" } => "",
+            _ => "unknown",
+        };
+        return $"| {result.Load} | {result.Measured}{fault} |{(peer is null ? "" : $" {result.Etcd ?? "n/a"} |")} "
+            + $"{result.Target} | {verdict} |";
+    }
 }

@@ -18,16 +18,15 @@ internal sealed class TransactionBench(Workspace workspace)
 
     public void Run(TextWriter output)
     {
-        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
+        var etcdVersion = _options.Etcd.Version;
         for (var round = 1; round <= _options.Rounds; round++)
         {
             Console.Error.WriteLine($"transactions, round {round}/{_options.Rounds}");
             _rounds.Add(RunRound(withEtcd: etcdVersion is not null));
         }
-        output.WriteLine($"\nTransactions across ranges: {Environment.ProcessorCount} cores, "
+        TargetTable.Write(output, $"Transactions across ranges: {Environment.ProcessorCount} cores, "
             + $"{etcdVersion ?? "no etcd"}; medians of {_options.Rounds} rounds of {_options.Seconds} s; nodes that "
-            + $"lead groups: {(int)_options.Leaders}.\n");
-        WriteTable(output);
+            + $"lead groups: {(int)_options.Leaders}.", Results());
     }
 
     private Round RunRound(bool withEtcd)
@@ -50,19 +49,16 @@ internal sealed class TransactionBench(Workspace workspace)
                 .RunAsync().GetAwaiter().GetResult());
     }
 
-    private void WriteTable(TextWriter output)
+    private IEnumerable<TargetResult> Results()
     {
-        output.WriteLine("| load | measured | target | target met |");
-        output.WriteLine("|---|---|---|---|");
-
         var latency = Median(r => (double?)r.Transfer?[P50] / (double?)r.Put?[P50]);
-        Row("transfer between two groups, one caller",
+        yield return new("transfer between two groups, one caller",
             $"p50 {Text(Median(r => (double?)r.Transfer?[P50]))} µs, a put's "
             + $"{Text(Median(r => (double?)r.Put?[P50]))} µs, ratio {Text(latency, "N2")}",
             "ratio at most 4", latency is null ? null : latency <= 4);
 
         var throughput = Median(r => (double?)r.Transfers?[Rate] / (double?)r.EtcdTransfers?[Rate]);
-        Row($"the same, {IndependentCallers} callers, no contention",
+        yield return new($"the same, {IndependentCallers} callers, no contention",
             $"{Text(Median(r => (double?)r.Transfers?[Rate]))} per second, etcd "
             + $"{Text(Median(r => (double?)r.EtcdTransfers?[Rate]))}, ratio {Text(throughput, "N2")}; server CPU "
             + $"time {Text(Median(r => (double?)r.Transfers?[Cpu]))} against "
@@ -71,21 +67,17 @@ internal sealed class TransactionBench(Workspace workspace)
 
         var errors = _rounds.Sum(r => (long?)r.HotPair?["errors"] ?? 0);
         var failedRounds = _rounds.Count(r => r.HotPair is null);
-        Row($"one hot pair of keys, {ContendingCallers} callers, RunAsync",
+        yield return new($"one hot pair of keys, {ContendingCallers} callers, RunAsync",
             $"{Text(Median(r => (double?)r.HotPair?[Rate]))} per second, p99 "
             + $"{Text(Median(r => (double?)r.HotPair?[P99] / 1000))} ms, "
             + (failedRounds > 0 ? $"{failedRounds} rounds failed" : $"{errors} calls failed"),
             "every call completes", errors + failedRounds == 0);
 
         var slowest = _rounds.Max(r => r.Release?.Time.TotalSeconds);
-        Row("kill -9 of the coordinator's leader",
+        yield return new("kill -9 of the coordinator's leader",
             $"{Text(Median(r => r.Release?.LockedKeys))} locked keys free after "
             + $"{Text(Median(r => r.Release?.Time.TotalSeconds), "N2")} s, at most {Text(slowest, "N2")} s",
             "within 2 s", slowest is null ? null : slowest <= 2);
-        output.WriteLine();
-
-        void Row(string load, string measured, string target, bool? isMet) => output.WriteLine(
-            $"| {load} | {measured} | {target} | {isMet switch { true => "yes", false => "no", _ => "unknown" }} |");
     }
 
     private double? Median(Func<Round, double?> figure) =>

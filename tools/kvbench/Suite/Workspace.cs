@@ -11,6 +11,8 @@ internal sealed class Workspace(Checkout checkout, SuiteOptions options, Cancell
 
     public SuiteOptions Options => options;
 
+    public Sizes Sizes => options.Sizes;
+
     public CancellationToken Interrupted => interrupted;
 
     /// <summary>Creates another workspace for measurements that need other options or programs.</summary>

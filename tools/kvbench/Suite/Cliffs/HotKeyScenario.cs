@@ -9,7 +9,7 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
 {
     private const double CommandsPerUpdateMax = 1.1;
 
-    private HotKeyScenario(string description, int callers, int speedupMin, Func<HotKeySetup, HotKeyLoad> create)
+    public HotKeyScenario(string description, int callers, int speedupMin, Func<HotKeySetup, HotKeyLoad> create)
         : this(description, callers, speedupMin, setup => Task.FromResult(create(setup)))
     {
     }
@@ -44,35 +44,25 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
     /// </summary>
     public Func<EtcdStore, string, HotKeyLoad>? OnEtcd { get; private init; }
 
-    public static HotKeyScenario[] Of(CliffRow row) => row switch
+    public static HotKeyScenario[] Counters => [.. CountersIn("one group", "b+"), .. CountersIn("two groups", "j-")];
+
+    public static HotKeyScenario Stream => Update("append to one event stream", 10, HotKeyLoad.Appends) with
     {
-        CliffRow.Counters => [.. Counters("one group", "b+"), .. Counters("two groups", "j-")],
-        CliffRow.Stream =>
-        [
-            Update("append to one event stream", 10, HotKeyLoad.Appends) with
-            {
-                SeparateSpeedupMin = 8,
-                OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"{name}/version"], $"{name}/events/")),
-            },
-        ],
-        CliffRow.Queue => [new("workers on one queue", 32, 10, HotKeyLoad.QueuedJobsAsync) { CallsMax = 4 }],
-        CliffRow.Scheduler => [new("workers on one scheduler", 32, 10, HotKeyLoad.ScheduledJobsAsync) { CallsMax = 4 }],
-        CliffRow.Limiter => [Update("on one rate limiter", 8, HotKeyLoad.LimiterPermits)],
-        CliffRow.Enqueue => [Update("add jobs to one queue", 8, HotKeyLoad.NewJobs)],
-        CliffRow.Stock => [Update("sell from one stock", 8, HotKeyLoad.SalesAsync)],
-        CliffRow.Patch => [Update("patch their own fields of one 1 KB document", 6, HotKeyLoad.PatchesAsync)],
-        CliffRow.Semaphore => [new("callers on one semaphore with 32 permits", 32, 8, HotKeyLoad.SemaphoreSlots)],
-        _ => throw new ArgumentOutOfRangeException(nameof(row), row, "The row has no hot keys."),
+        SeparateSpeedupMin = 8,
+        OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"{name}/version"], $"{name}/events/")),
     };
 
-    private static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, HotKeyLoad> create) =>
+    public static HotKeyScenario Workers(string recipe, int speedupMin, Func<HotKeySetup, Task<HotKeyLoad>> prepare) =>
+        new($"workers on one {recipe}", 32, speedupMin, prepare) { CallsMax = 4 };
+
+    public static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, HotKeyLoad> create) =>
         Update(action, speedupMin, setup => Task.FromResult(create(setup)));
 
     /// <summary>A load in which each operation is one atomic update.</summary>
-    private static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, Task<HotKeyLoad>> prepare) =>
+    public static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, Task<HotKeyLoad>> prepare) =>
         new($"callers {action}", 32, speedupMin, prepare) { CommandsMax = CommandsPerUpdateMax };
 
-    private static HotKeyScenario[] Counters(string groups, string secondPrefix) =>
+    private static HotKeyScenario[] CountersIn(string groups, string secondPrefix) =>
     [
         new($"callers read and increment two keys in {groups}", 64, 5,
             setup => HotKeyLoad.ReadingIncrements(setup with { SecondPrefix = secondPrefix }))

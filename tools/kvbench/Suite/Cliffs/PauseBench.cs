@@ -6,7 +6,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Cliffs;
 
 /// <summary>Measures the longest call of a mixed load on a large keyspace, with the default settings.</summary>
-internal sealed class PauseBench(Workspace workspace, TargetOptions cliffs)
+internal sealed class PauseBench(Workspace workspace, Sizes cliffs)
 {
     private const int Callers = 64, ValueBytes = 1000, ScanKeys = 10, TargetMilliseconds = 100;
     private const string StallMetric = "kvstore_stall_seconds_total";

@@ -6,7 +6,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Cliffs;
 
 /// <summary>Measures a standby's lag, its rate of catching up, a switchover and a promotion.</summary>
-internal sealed class StandbyBench(Workspace workspace, TargetOptions cliffs)
+internal sealed class StandbyBench(Workspace workspace, Sizes cliffs)
 {
     private const int Callers = 64, PutsPerSecond = 2000, ValueBytes = 100, SmallRecords = 100_000;
     private const double SmallGigabytes = 0.1, LargeGigabytes = 5, LoadSecondsMax = 60;

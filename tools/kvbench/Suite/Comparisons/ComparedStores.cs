@@ -15,10 +15,10 @@ namespace KvStore.Bench.Suite.Comparisons;
 /// Starts and fills each cluster when a row first needs it, and keeps it for the later rows. Every caller has its own
 /// connection to each node that it uses. KvStore's first node leads all groups.
 /// </summary>
-internal sealed class ComparedStores(Workspace workspace) : IDisposable
+internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
 {
     public const int Leader = 0, Follower = 1;
-    private const int Nodes = 3, ConnectAttemptsMax = 100;
+    private const int Nodes = 3, PortsPerCluster = 10, ConnectAttemptsMax = 100;
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Random values of 100 bytes.</summary>
@@ -26,16 +26,21 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
         [.. Enumerable.Range(0, 4096).Select(_ => Convert.ToBase64String(RandomValues.Create(75)))];
 
     private readonly SuiteOptions _options = workspace.Options;
-    private readonly int _callers = workspace.Options.Callers.Max();
 
     /// <summary>Keys of 16 bytes, whose first letters spread them over the four initial ranges.</summary>
     private readonly string[] _keys = [.. Enumerable.Range(0, workspace.Options.Keys)
         .Select(i => "bjpv"[i % 4] + i.ToString("D15", CultureInfo.InvariantCulture))];
 
-    private readonly Stack<IDisposable> _opened = [];
+    private readonly Resources _opened = new();
     private readonly Dictionary<IServers, ObjectStore> _objects = [];
     private readonly Dictionary<Checkout, Task<ComparedStore>> _releases = [];
+    private readonly Dictionary<IServers, List<SdkStore>> _sdks = [];
+    private int _baselines;
     private Task<ComparedStore>? _etcd, _postgres, _valkey;
+
+    public Workspace Workspace => workspace;
+
+    public int Callers { get; } = workspace.Options.Callers.Max();
 
     private HttpStore Http => field ??= Open(new HttpStore());
 
@@ -56,17 +61,28 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
         return HttpOf(cluster, node);
 
         async Task<ComparedStore> StartAsync() => await FillAsync(HttpOf(
-            Open(LocalCluster.Start(workspace, checkout, baseline is null ? _options.BasePort : _options.SecondPort,
+            Open(LocalCluster.Start(workspace, checkout,
+                baseline is null ? _options.BasePort : _options.SecondPort + PortsPerCluster * _baselines++,
                 settings: new() { ["BalanceNewCluster"] = false })), Leader));
+    }
+
+    /// <summary>Returns get and put calls that use the SDK, which batches the concurrent calls of a client.</summary>
+    public async Task<ComparedStore> SdkAsync(int clients, Checkout? baseline = null)
+    {
+        var cluster = (LocalCluster)(await HttpAsync(Leader, baseline)).Servers;
+        if (!_sdks.TryGetValue(cluster, out var sdks)) _sdks[cluster] = sdks = [];
+        while (sdks.Count < clients) sdks.Add(new SdkStore(Open(await cluster.ConnectAsync())));
+        return new(cluster, async (caller, key) => await sdks[caller % clients].GetAsync(key),
+            (caller, key, value) => sdks[caller % clients].PutAsync(key, value));
     }
 
     /// <summary>
     /// Returns a load of unary gRPC puts to the given node. The load bypasses the SDK, which would send each call to
     /// the leader.
     /// </summary>
-    public async Task<MeasuredLoad> UnaryPutsAsync(int node)
+    public async Task<MeasuredLoad> UnaryPutsAsync(int node, Checkout? baseline)
     {
-        var cluster = (LocalCluster)(await HttpAsync(node)).Servers;
+        var cluster = (LocalCluster)(await HttpAsync(node, baseline)).Servers;
         var clients = PerCaller(() => new Kv.KvClient(Open(GrpcChannel.ForAddress($"http://{cluster.Endpoints[node]}",
             new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true }))));
         return new(cluster, async caller => await clients[caller].PutAsync(new PutRequest
@@ -83,7 +99,7 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
         if (_objects.TryGetValue(servers, out var known)) return known;
         var endpoints = Workspace.Endpoints(servers is LocalCluster ours ? ours.BasePort : _options.EtcdPort);
         var objects = Open(new ObjectStore(PerCaller(() => endpoints.Split(',')).SelectMany(each => each),
-            Math.Max(_keys.Length, _callers), workspace.Interrupted));
+            Math.Max(_keys.Length, Callers), workspace.Interrupted));
         await objects.FillAsync();
         return _objects[servers] = objects;
     }
@@ -93,7 +109,7 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
     {
         var objects = await ObjectsAsync(servers);
         return new(servers, caller => new ValueTask(objects.UpdateAsync(Nodes * caller + NodeOf(node),
-            caller + Random.Shared.Next(objects.Count / _callers) * _callers)));
+            caller + Random.Shared.Next(objects.Count / Callers) * Callers)));
     }
 
     public Task<ComparedStore> EtcdAsync() => _etcd ??= Task.Run(async () =>
@@ -131,19 +147,7 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
             (caller, key, value) => clients[caller].PutAsync(key, value)));
     });
 
-    /// <summary>Stops all clusters, even if one of them fails to stop.</summary>
-    public void Dispose()
-    {
-        if (!_opened.TryPop(out var newest)) return;
-        try
-        {
-            newest.Dispose();
-        }
-        finally
-        {
-            Dispose();
-        }
-    }
+    public ValueTask DisposeAsync() => _opened.DisposeAsync();
 
     private static string Any(string[] choices) => choices[Random.Shared.Next(choices.Length)];
 
@@ -173,18 +177,14 @@ internal sealed class ComparedStores(Workspace workspace) : IDisposable
 
     private async Task<ComparedStore> FillAsync(ComparedStore store)
     {
-        await Task.WhenAll(Enumerable.Range(0, _callers).Select(async caller =>
+        await Task.WhenAll(Enumerable.Range(0, Callers).Select(async caller =>
         {
-            for (var i = caller; i < _keys.Length; i += _callers) await store.Put(caller, _keys[i], Any(Values));
+            for (var i = caller; i < _keys.Length; i += Callers) await store.Put(caller, _keys[i], Any(Values));
         }));
         return store;
     }
 
-    private T[] PerCaller<T>(Func<T> create) => [.. Enumerable.Range(0, _callers).Select(_ => create())];
+    private T[] PerCaller<T>(Func<T> create) => [.. Enumerable.Range(0, Callers).Select(_ => create())];
 
-    private T Open<T>(T resource) where T : IDisposable
-    {
-        _opened.Push(resource);
-        return resource;
-    }
+    private T Open<T>(T resource) where T : class => _opened.Add(resource);
 }

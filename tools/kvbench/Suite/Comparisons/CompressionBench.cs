@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Comparisons;
 /// network hides little of that cost. All keys lie in one range, and thus in one log, because the file that each log is
 /// still writing stays uncompressed.
 /// </summary>
-internal sealed class CompressionBench(Workspace workspace, TargetOptions options)
+internal sealed class CompressionBench(Workspace workspace, Sizes options)
 {
     private const int RecordMebibytesMin = 16, RecordMebibytesPerGigabyte = 256, ScanMemoryMebibytes = 8192;
     private const double CompressedShareMax = 0.9;
@@ -23,14 +23,13 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
     /// older half of the documents, because only completed files are compressed. Also compares the disk space with an
     /// earlier release.
     /// </summary>
-    public async Task<List<TargetResult>> MeasureColdGetsAsync()
+    public async Task<List<TargetResult>> MeasureColdGetsAsync(Checkout? earlier, double cpuMax, double spaceMax)
     {
         var keys = (int)(((long)options.Mebibytes << 20) / Documents.RecordBytes);
         Dictionary<string, object> settings =
             new() { ["RecordMemoryMebibytes"] = RecordMebibytesMin, ["RecordCacheMebibytes"] = 1 };
-        var earlier = _options.OtherCheckout is { } root ? new Checkout(root) : null;
         var space = new RatioTarget(
-            $"disk space of {options.Mebibytes} MiB of JSON, against {earlier?.Name ?? "0.5.0"}", "MiB", 1.1);
+            $"disk space of {options.Mebibytes} MiB of JSON, against {Checkout.NameOf(earlier)}", "MiB", spaceMax);
         var earlierBytes = earlier is null ? 0 : await MeasureSpaceAsync(earlier);
 
         using var second = workspace.With(_options with { BasePort = _options.SecondPort });
@@ -41,7 +40,7 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
             throw new BenchException("The node has not compressed its log. Raise --mebibytes to 100 or more.");
         return
         [
-            await RatioTarget.Cpu("an SDK get of JSON from the page cache, compressed against plain", 1.5)
+            await RatioTarget.Cpu("an SDK get of JSON from the page cache, compressed against plain", cpuMax)
                 .MeasureAsync(workspace, _callers, GetsOn(compressed), GetsOn(plain)),
             earlier is null ? space.Without("--against")
                 : space.Of(bytes / earlierBytes, bytes / (1 << 20), earlierBytes / (1 << 20)),
@@ -61,7 +60,7 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
     /// Compares the duration of the first scan of compressed documents with a second scan. The record cache is empty
     /// before the first scan, and is large enough for all documents.
     /// </summary>
-    public async Task<TargetResult> MeasureFirstScanAsync()
+    public async Task<TargetResult> MeasureFirstScanAsync(double ratioMax)
     {
         await using var node = await StartAsync(workspace, new()
         {
@@ -71,8 +70,8 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
         });
         await FillAsync(node, Documents.CountOf(options.Gigabytes));
         var (first, second) = (await TimeScanAsync(), await TimeScanAsync());
-        return new RatioTarget($"first scan of {options.Gigabytes} GB of compressed JSON, against the second", "s", 3)
-            .Of(first / second, first, second);
+        return new RatioTarget($"first scan of {options.Gigabytes} GB of compressed JSON, against the second", "s",
+            ratioMax).Of(first / second, first, second);
 
         async Task<double> TimeScanAsync()
         {
@@ -88,24 +87,19 @@ internal sealed class CompressionBench(Workspace workspace, TargetOptions option
     /// 335,000 puts to fill and so only some rounds complete a file. Compression that a node postpones beyond the end
     /// of the run is not counted, because continued overwrites would delete those files first.
     /// </summary>
-    public async Task<TargetResult> MeasureOverwritesAsync()
+    public async Task<TargetResult> MeasureOverwritesAsync(Checkout? other, double ratioMax)
     {
-        var other = _options.UncompressedCheckout is { } root ? new Checkout(root) : null;
         var target = RatioTarget.Cpu(
-            $"{options.Puts:N0} SDK puts that overwrite, with background work, against {other?.Name ?? "0.4.0"}", 1.03);
+            $"{options.Puts:N0} SDK puts that overwrite, with background work, against {Checkout.NameOf(other)}",
+            ratioMax);
         if (other is null) return target.Without("--against-uncompressed");
         Dictionary<string, object> settings = new() { ["BalanceNewCluster"] = false };
         using var ours = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, settings: settings);
         using var theirs = LocalCluster.Start(workspace, other, _options.SecondPort, settings: settings);
         var (records, puts) = (new RecordSet(100, RecordSet.OneRange), options.Puts / options.Rounds);
-        var (ourCost, theirCost) = (0.0, 0.0);
-        for (var round = 0; round < options.Rounds; round++)
-        {
-            if (round % 2 == 0) theirCost += await PutAsync(theirs);
-            ourCost += await PutAsync(ours);
-            if (round % 2 == 1) theirCost += await PutAsync(theirs);
-        }
-        return target.Of(ourCost / theirCost, ourCost / options.Rounds, theirCost / options.Rounds);
+        var pairs = await Pairs.MeasureAsync(options.Rounds, ours, theirs, PutAsync);
+        var (ourCost, theirCost) = (pairs.Average(pair => pair.Ours), pairs.Average(pair => pair.Other));
+        return target.Of(ourCost / theirCost, ourCost, theirCost);
 
         // Runs one round of puts, and returns the nodes' CPU time per put in microseconds.
         async Task<double> PutAsync(LocalCluster cluster)

@@ -13,13 +13,15 @@ internal sealed class JobBench(Workspace workspace, ComparedStores stores)
     private readonly SuiteOptions _options = workspace.Options;
     private readonly int _workers = workspace.Options.Callers.Max();
 
-    /// <param name="valkey">The name and version of Valkey, or null if it is not installed.</param>
-    public async Task<List<TargetResult>> MeasureAsync(string? valkey)
+    /// <param name="putsMax">The limit for a job's CPU time, as a multiple of a put's.</param>
+    /// <param name="waitMax">The limit for a lone job's wait, as a multiple of the baseline's.</param>
+    public async Task<List<TargetResult>> MeasureAsync(Checkout? baseline, double putsMax, double waitMax)
     {
+        var valkey = _options.Valkey.Version;
         using var http = new HttpStore();
         var store = await stores.HttpAsync(Leader);
         var endpoint = ((LocalCluster)store.Servers).Endpoints[Leader];
-        var wait = await MeasureLoneJobAsync(http, store);
+        var wait = await MeasureLoneJobAsync(http, store, baseline, waitMax);
         await Task.WhenAll(Enumerable.Range(0, _workers).Select(async _ =>
         {
             for (var job = 0; job < BacklogPerWorker; job++) await http.EnqueueAsync(endpoint, "jobs", Payload);
@@ -30,7 +32,7 @@ internal sealed class JobBench(Workspace workspace, ComparedStores stores)
             await http.EnqueueAsync(endpoint, "jobs", Payload);
             await http.CompleteAsync(endpoint, "jobs", receipt);
         });
-        var cpu = await RatioTarget.Cpu($"a job with {_workers} HTTP workers, against a put", 9)
+        var cpu = await RatioTarget.Cpu($"a job with {_workers} HTTP workers, against a put", putsMax)
             .MeasureAsync(workspace, _workers, jobs, stores.Puts(store));
         return
         [
@@ -40,10 +42,10 @@ internal sealed class JobBench(Workspace workspace, ComparedStores stores)
         ];
     }
 
-    private async Task<TargetResult> MeasureLoneJobAsync(HttpStore http, ComparedStore store)
+    private async Task<TargetResult> MeasureLoneJobAsync(HttpStore http, ComparedStore store, Checkout? baseline,
+        double limit)
     {
-        var baseline = _options.OtherCheckout is { } root ? new Checkout(root) : null;
-        var target = RatioTarget.P50($"a lone job's wait for its worker, against {baseline?.Name ?? "0.5.0"}", 1.05);
+        var target = RatioTarget.P50($"a lone job's wait for its worker, against {Checkout.NameOf(baseline)}", limit);
         if (baseline is null) return target.Without("--against");
         var (ours, theirs) = (new List<double>(), new List<double>());
         var earlier = await stores.HttpAsync(Leader, baseline);

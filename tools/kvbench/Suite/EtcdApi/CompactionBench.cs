@@ -4,7 +4,7 @@ using System.Globalization;
 namespace KvStore.Bench.Suite.EtcdApi;
 
 /// <summary>Measures the longest call to one node with a large keyspace while the node compacts its history.</summary>
-internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
+internal sealed class CompactionBench(Workspace workspace)
 {
     private const int Updaters = 64, Probes = 8, ObjectsPerUpdate = 10;
     private const double TargetMilliseconds = 100, Gigabyte = 1e9;
@@ -20,7 +20,7 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
         using var node = LocalCluster.StartSingle(workspace, workspace.Options.BasePort,
             new() { ["HistoryRevisionsKept"] = 1_000_000_000, ["HistorySecondsKept"] = 86_400 });
         using var objects = new ObjectStore([$"127.0.0.1:{workspace.Options.BasePort}"],
-            (int)(api.Gigabytes * Gigabyte / ObjectStore.ValueBytes), workspace.Interrupted);
+            (int)(workspace.Sizes.Gigabytes * Gigabyte / ObjectStore.ValueBytes), workspace.Interrupted);
         Console.Error.WriteLine($"writing {objects.Count} objects");
         await objects.FillAsync();
         Console.Error.WriteLine($"updating {objects.Count / ObjectsPerUpdate} objects");

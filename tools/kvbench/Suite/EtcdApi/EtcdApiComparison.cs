@@ -24,7 +24,7 @@ internal sealed class EtcdApiComparison(Workspace workspace)
     {
         if (_options.Callers.Any(callers => callers > _options.Keys))
             throw new UsageException("--keys must be at least --callers, because each caller updates its own keys");
-        var version = !_options.WithEtcd ? "no etcd" : ReferenceCluster.WantedEtcdVersion(_options)
+        var version = _options.Etcd.IsExcluded ? "no etcd" : _options.Etcd.Version
             ?? throw new BenchException("etcd is not installed. Install it (Debian: etcd-server) or use --ours-only.");
         await MeasureRoundsAsync(Load.Get, Load.List, Load.Update, Load.WatchedUpdate);
         await OnNewClustersAsync(MeasureLargeListAsync);

@@ -6,9 +6,8 @@ namespace KvStore.Bench.Suite.Indexes;
 /// <summary>
 /// Measures the cost of indexes against the targets, and compares the throughput of indexed operations with PostgreSQL.
 /// </summary>
-internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
+internal sealed class IndexBench(Workspace workspace) : IAsyncDisposable
 {
-    private const double InsertRatioMax = 1.5, LookupRatioMax = 3, PutRatioMax = 1.03;
     private const int CountedInserts = 200;
 
     /// <summary>
@@ -26,55 +25,16 @@ internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
     /// <summary>Numbers the records that the measurements insert.</summary>
     private long _inserted;
 
-    /// <summary>
-    /// The KvStore and PostgreSQL clusters. Each is started on first use and reused for later rows of the table.
-    /// </summary>
-    private LocalCluster? _cluster;
-    private PostgresCluster? _postgres;
-    private bool _isFilled;
+    private readonly Resources _opened = new();
+    private Task<(KvUserTable Ours, PostgresUserTable? Theirs)>? _tables;
 
-    /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public async Task RunAsync(TextWriter output)
-    {
-        var version = PostgresCluster.WantedVersion(_options);
-        var heading = $"Indexes: three nodes, {Environment.ProcessorCount} cores, "
-            + (version is null ? "no PostgreSQL" : $"{version} with a synchronous standby")
-            + $"; {_options.Callers[0]} callers, 1 KB documents with a unique and an ordinary index; medians of "
-            + $"{indexes.Rounds} rounds of {indexes.Seconds} s.";
-        var table = new TargetTable(heading, []) { HasEtcdColumn = true, PeerName = "PostgreSQL" };
-        try
-        {
-            await table.MeasureAsync(indexes.Rows<IndexRow>(), row => row switch
-            {
-                IndexRow.Commands => CountCommandsAsync(),
-                IndexRow.Puts => Task.FromResult(ComparePuts()),
-                _ => MeasureAsync(row, withPostgres: version is not null),
-            }, output, workspace.Interrupted);
-        }
-        finally
-        {
-            StopClusters();
-        }
-    }
+    private LocalCluster Cluster =>
+        field ??= _opened.Add(LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort));
 
-    private LocalCluster StartCluster() =>
-        _cluster ??= LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
-
-    private void StopClusters()
-    {
-        using var cluster = _cluster;
-        using var postgres = _postgres;
-        (_cluster, _postgres) = (null, null);
-    }
-
-    private List<TargetResult> ComparePuts()
-    {
-        StopClusters();
-        return CheckoutComparison.AgainstTarget(workspace, indexes.Pairs, PutRatioMax, ["put"], IndexOtherKeys);
-    }
+    public ValueTask DisposeAsync() => _opened.DisposeAsync();
 
     /// <summary>Gives each range an index on a prefix that contains none of the measured keys.</summary>
-    private static void IndexOtherKeys(LocalCluster cluster)
+    public static void IndexOtherKeys(LocalCluster cluster)
     {
         foreach (var letter in "bjpv")
             cluster.Kvctl("index", "create", $"{letter}-users/", "email", "--field", "/email", "--unique").Run();
@@ -84,9 +44,9 @@ internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
     /// Counts the log entries per indexed insert. It uses one caller, because concurrent callers would share log
     /// entries.
     /// </summary>
-    private async Task<List<TargetResult>> CountCommandsAsync()
+    public async Task<List<TargetResult>> CountCommandsAsync()
     {
-        var cluster = StartCluster();
+        var cluster = Cluster;
         await using var client = await cluster.ConnectAsync();
         await client.Keyspaces.CreateAsync("by-prefix", new() { Sharding = KvSharding.ByPrefix });
         await client.Keyspaces.CreateAsync("anywhere", new() { Sharding = KvSharding.Anywhere });
@@ -110,64 +70,51 @@ internal sealed class IndexBench(Workspace workspace, TargetOptions indexes)
             .Sum(group => (double)group.Max(replica => replica.CommitIndex));
     }
 
-    private async Task<List<TargetResult>> MeasureAsync(IndexRow row, bool withPostgres)
+    public async Task<List<TargetResult>> MeasureLookupsAsync(double ratioMax)
     {
-        var cluster = StartCluster();
-        if (withPostgres) _postgres ??= PostgresCluster.Start(workspace, standbys: 1);
-        await using var client = await cluster.ConnectAsync();
         using var http = new HttpStore();
-        var theirs = _postgres is null ? null : new PostgresUserTable(_postgres);
-        var ours = new KvUserTable(cluster, client.Keyspace("default"));
-        if (!_isFilled) await FillAsync(ours, theirs);
+        var node = Cluster.Endpoints[0];
+        var lookup = new MeasuredLoad(Cluster,
+            _ => http.LookUpAsync(node, UserRecord.Prefix, KvUserTable.EmailIndex, StoredUser().Email));
+        var get = new MeasuredLoad(Cluster, _ => http.GetAsync(node, UserRecord.Prefix + StoredUser().Id));
+        var (rate, _) = await MeasureAsync("lookups", table => table.LookUpAsync(StoredUser()), lookup, get);
+        return [rate, RatioTarget.Cpu("a lookup through HTTP, against a get", ratioMax).Of(lookup, get)];
+    }
 
-        List<MeasuredLoad> loads = [LoadOn(ours)];
-        if (row == IndexRow.Inserts) loads.Add(new(cluster, _ => ours.InsertByHandAsync(NewUser())));
-        if (row == IndexRow.Lookups)
-        {
-            var node = cluster.Endpoints[0];
-            loads.Add(new(cluster,
-                _ => http.LookUpAsync(node, UserRecord.Prefix, KvUserTable.EmailIndex, StoredUser().Email)));
-            loads.Add(new(cluster, _ => http.GetAsync(node, UserRecord.Prefix + StoredUser().Id)));
-        }
-        if (theirs is not null) loads.Add(LoadOn(theirs));
+    public async Task<TargetResult> MeasurePagesAsync() => (await MeasureAsync(
+        $"pages of {UserRecord.PageSize} records", table => table.ReadPageAsync(StoredUser()))).Rate;
+
+    public async Task<List<TargetResult>> MeasureInsertsAsync(double ratioMax)
+    {
+        var (ours, _) = await (_tables ??= CreateTablesAsync());
+        var byHand = new MeasuredLoad(Cluster, _ => ours.InsertByHandAsync(NewUser()));
+        var (rate, inserts) = await MeasureAsync("inserts", table => table.InsertAsync(NewUser()), byHand);
+        return [rate, RatioTarget.Cpu("an insert, against a transaction of three puts", ratioMax).Of(inserts, byHand)];
+    }
+
+    /// <summary>Measures a call on both databases, in turn with further loads.</summary>
+    private async Task<(TargetResult Rate, MeasuredLoad Ours)> MeasureAsync(string name,
+        Func<IUserTable, ValueTask> call, params MeasuredLoad[] further)
+    {
+        var (ours, theirs) = await (_tables ??= CreateTablesAsync());
+        List<MeasuredLoad> loads = [new(ours.Servers, _ => call(ours)), .. further];
+        if (theirs is not null) loads.Add(new(theirs.Servers, _ => call(theirs)));
         await MeasuredLoad.MeasureInTurnAsync(workspace, _options.Callers[0], loads);
-
-        var rate = new TargetResult(
-            row == IndexRow.Pages ? $"pages of {UserRecord.PageSize} records" : row.ToString().ToLowerInvariant(),
-            $"{loads[0].Throughput}", theirs is null ? null : $"{loads[^1].Throughput}", "none", null);
-        return row switch
-        {
-            IndexRow.Inserts =>
-                [rate, CpuRatio("an insert", loads[0], "a transaction of three puts", loads[1], InsertRatioMax)],
-            IndexRow.Lookups => [rate, CpuRatio("a lookup through HTTP", loads[1], "a get", loads[2], LookupRatioMax)],
-            _ => [rate],
-        };
-
-        MeasuredLoad LoadOn(IUserTable table) => new(table.Servers, row switch
-        {
-            IndexRow.Inserts => _ => table.InsertAsync(NewUser()),
-            IndexRow.Lookups => _ => table.LookUpAsync(StoredUser()),
-            _ => _ => table.ReadPageAsync(StoredUser()),
-        });
+        var peer = theirs is null ? null : $"{loads[^1].Throughput}";
+        return (new(name, $"{loads[0].Throughput}", peer, "none", null), loads[0]);
     }
 
-    private static TargetResult CpuRatio(string name, MeasuredLoad load, string baselineName, MeasuredLoad baseline,
-        double ratioMax)
+    private async Task<(KvUserTable, PostgresUserTable?)> CreateTablesAsync()
     {
-        var ratio = load.RatioTo(baseline, round => round.ServerMicroseconds);
-        return new($"server CPU time of {name}", $"{load.Throughput.ServerMicroseconds:N1} µs, "
-            + $"{ratio:N2} times that of {baselineName}", null, $"at most {ratioMax} times", ratio <= ratioMax);
-    }
-
-    private async Task FillAsync(KvUserTable ours, PostgresUserTable? theirs)
-    {
-        _isFilled = true;
+        var ours = new KvUserTable(Cluster, _opened.Add(await Cluster.ConnectAsync()).Keyspace("default"));
         await ours.CreateAsync();
         await FillAsync(ours);
-        if (theirs is null) return;
+        if (_options.Postgres.Version is null) return (ours, null);
+        var theirs = new PostgresUserTable(_opened.Add(PostgresCluster.Start(workspace, standbys: 1)));
         await theirs.CreateAsync();
         await FillAsync(theirs);
         await theirs.AnalyzeAsync();
+        return (ours, theirs);
     }
 
     private Task FillAsync(IUserTable table) => Parallel.ForAsync(0, _records,

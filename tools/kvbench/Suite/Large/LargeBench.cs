@@ -5,38 +5,18 @@ using KvStore.Bench.Suite.RealData;
 
 namespace KvStore.Bench.Suite.Large;
 
-/// <summary>Measures memory, restarts and transfers with large data, and prints the results and targets.</summary>
-internal sealed class LargeBench(Workspace workspace, TargetOptions large)
+/// <summary>Measures memory, restarts and transfers with large data.</summary>
+internal sealed class LargeBench(Workspace workspace, Sizes large)
 {
     private const int SmallValueBytes = 100, LargeValueBytes = 1000;
-    private const double BytesPerKeyMax = 48, RestartSecondsMax = 5, RestartRatioMax = 2;
     private const double IdleSpeedupMin = 2, BusySpeedupMin = 3;
-
-    /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public Task RunAsync(TextWriter output)
-    {
-        var heading = $"Large data: {Environment.ProcessorCount} cores, new keys in "
-            + $"{large.KeyOrder.ToString().ToLowerInvariant()} order; medians of {large.Rounds} rounds.";
-        return new TargetTable(heading, large.Reductions())
-            .MeasureAsync(large.Rows<LargeRow>(), MeasureAsync, output, workspace.Interrupted);
-    }
-
-    private async Task<List<TargetResult>> MeasureAsync(LargeRow row) => row switch
-    {
-        LargeRow.Memory => [await MeasureMemoryAsync()],
-        LargeRow.Keys => await MeasureManyKeysAsync(),
-        LargeRow.Restart => [await MeasureRestartAsync()],
-        LargeRow.Reclaim => [await new ReclaimBench(workspace, large.FittingKeys).MeasureAsync()],
-        LargeRow.Cpu => CheckoutComparison.AgainstTarget(workspace, large.Pairs, CheckoutComparison.RatioMax),
-        _ => await MeasureBulkAsync(),
-    };
 
     /// <summary>
     /// Measures the node's resident memory with a quarter of the keys and with all of them, and reports the growth per
     /// key. The record memory and the history have already reached their limits at the first measurement, so they add
     /// nothing to the growth.
     /// </summary>
-    private async Task<TargetResult> MeasureMemoryAsync()
+    public async Task<TargetResult> MeasureMemoryAsync(double bytesPerKeyMax)
     {
         await using var node = await StartAsync(SmallValueBytes, []);
         var (few, many) = (await MeasureAtAsync(large.FittingKeys / 4), await MeasureAtAsync(large.FittingKeys));
@@ -44,7 +24,7 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
         var (loaded, restarted) = ((many.Loaded - few.Loaded) / added, (many.Restarted - few.Restarted) / added);
         return new($"resident memory per further 16-byte key, up to {large.FittingKeys:N0} keys",
             $"{loaded:N0} bytes after the load, {restarted:N0} after a restart ({many.Restarted >> 20:N0} MiB in all)",
-            null, $"at most {BytesPerKeyMax} bytes", Math.Max(loaded, restarted) <= BytesPerKeyMax);
+            null, $"at most {bytesPerKeyMax} bytes", Math.Max(loaded, restarted) <= bytesPerKeyMax);
 
         // Gets run before each memory reading to load the whole index, in case a start leaves a part of it on disk.
         async Task<(long Loaded, long Restarted)> MeasureAtAsync(int keys)
@@ -58,7 +38,7 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
         }
     }
 
-    private async Task<List<TargetResult>> MeasureManyKeysAsync()
+    public async Task<List<TargetResult>> MeasureManyKeysAsync()
     {
         await using var node =
             await StartAsync(SmallValueBytes, new() { ["MemoryMebibytesMax"] = large.MemoryMebibytes });
@@ -80,16 +60,17 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
     }
 
     private Task<LargeNode> StartAsync(int valueBytes, Dictionary<string, object> settings) =>
-        LargeNode.StartAsync(workspace, new(valueBytes, RecordSet.FourRanges) { Order = large.KeyOrder }, settings);
+        LargeNode.StartAsync(workspace,
+            new(valueBytes, RecordSet.FourRanges) { Order = workspace.Options.KeyOrder }, settings);
 
-    private async Task<TargetResult> MeasureRestartAsync()
+    public async Task<TargetResult> MeasureRestartAsync(double secondsMax, double ratioMax)
     {
         await using var node = await StartAsync(LargeValueBytes, []);
         var (tenth, all) = (await MeasureAtAsync(large.Gigabytes / 10), await MeasureAtAsync(large.Gigabytes));
         return new($"restart after kill -9 with an empty page cache, {large.Gigabytes} GB of values",
             $"{all:N1} s, {all / tenth:N1} times the {tenth:N1} s for {large.Gigabytes / 10} GB", null,
-            $"at most {RestartSecondsMax} s and {RestartRatioMax} times",
-            all <= RestartSecondsMax && all / tenth <= RestartRatioMax);
+            $"at most {secondsMax} s and {ratioMax} times",
+            all <= secondsMax && all / tenth <= ratioMax);
 
         // Each round adds keys first, so that every start has the log of a busy node to replay.
         async Task<double> MeasureAtAsync(double gigabytes)
@@ -105,20 +86,15 @@ internal sealed class LargeBench(Workspace workspace, TargetOptions large)
         }
     }
 
-    private async Task<List<TargetResult>> MeasureBulkAsync()
+    public async Task<List<TargetResult>> MeasureBulkAsync(Checkout? other)
     {
         using var spread = workspace.With(workspace.Options with { Leaders = LeaderPlacement.Spread });
-        if (workspace.Options.OtherCheckout is not { } root)
+        if (other is null)
             return (await MaintenanceBench.MeasureTransfersAsync(spread, spread.Checkout)).ConvertAll(Describe);
-        var other = new Checkout(root);
-        List<(Transfer Ours, Transfer Other)> pairs = [];
-        for (var round = 0; round < large.Rounds; round++)
-        {
-            var first = round % 2 == 0 ? await MaintenanceBench.MeasureTransfersAsync(spread, other) : null;
-            var ours = await MaintenanceBench.MeasureTransfersAsync(spread, spread.Checkout);
-            pairs.AddRange(ours.Zip(first ?? await MaintenanceBench.MeasureTransfersAsync(spread, other)));
-        }
-        return [.. pairs.GroupBy(pair => pair.Ours.Name).Select(rounds => Compare([.. rounds], other))];
+        var runs = await Pairs.MeasureAsync(large.Rounds, spread.Checkout, other,
+            checkout => MaintenanceBench.MeasureTransfersAsync(spread, checkout));
+        var pairs = runs.SelectMany(run => run.Ours.Zip(run.Other));
+        return [.. pairs.GroupBy(pair => pair.First.Name).Select(rounds => Compare([.. rounds], other))];
     }
 
     private TargetResult Describe(Transfer transfer) => new($"{transfer.Name}, {large.Mebibytes} MiB",

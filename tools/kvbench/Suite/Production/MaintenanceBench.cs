@@ -31,7 +31,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private readonly string _backup = workspace.PathOf($"backup-{Path.GetRandomFileName()}");
     private readonly byte[] _value = new byte[ValueBytes];
 
-    public static Task<List<ScaleResult>> RunAsync(Workspace workspace) =>
+    public static Task<List<TargetResult>> RunAsync(Workspace workspace) =>
         RunAsync(workspace, workspace.Checkout, (bench, usual) => bench.MeasureAllAsync(usual));
 
     /// <summary>Measures only the work that transfers data, on a cluster of the given checkout.</summary>
@@ -62,7 +62,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
             : usual;
     }
 
-    private async Task<List<ScaleResult>> MeasureAllAsync(LoadResult usual) =>
+    private async Task<List<TargetResult>> MeasureAllAsync(LoadResult usual) =>
     [
         await MeasureAsync("a scrub", usual, () => KvctlAsync("replica", "verify")),
         await MeasureAsync("a backup", usual, () => KvctlAsync("backup", "create", $"{_backup}-busy")),
@@ -102,18 +102,18 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     /// </summary>
     private Task LoadBulkAsync()
     {
-        var keys = new NumberedKeys(Bulk, _options.BulkMebibytes * ((1 << 20) / BulkValueBytes));
+        var keys = new NumberedKeys(Bulk, _options.Sizes.Mebibytes * ((1 << 20) / BulkValueBytes));
         var options = new ParallelOptions { MaxDegreeOfParallelism = Loaders, CancellationToken = _interrupted };
         return Parallel.ForAsync(0, keys.Count, options, async (number, token) =>
             await client.PutAsync(keys[number], RandomValues.Create(BulkValueBytes), null, token));
     }
 
-    private async Task<ScaleResult> MeasureAsync(string name, LoadResult usual, Func<Task> work,
+    private async Task<TargetResult> MeasureAsync(string name, LoadResult usual, Func<Task> work,
         string prefixes = EveryRange)
     {
         var (puts, time) = await ObserveAsync(name, work, prefixes);
         var slowdown = puts.P99 / usual.P99;
-        return new ScaleResult($"p99 during {name}, {_options.BulkMebibytes} MiB in {time.TotalSeconds:F1} s",
+        return new TargetResult($"p99 during {name}, {_options.Sizes.Mebibytes} MiB in {time.TotalSeconds:F1} s",
             $"{slowdown:F1} times the usual ({puts.P99:F1} against {usual.P99:F1} ms, {puts.Operations:N0} puts)",
             $"at most {SlowdownMax} times", slowdown <= SlowdownMax)
         {
@@ -121,7 +121,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         };
     }
 
-    private async Task<ScaleResult> MeasureConnectsAsync()
+    private async Task<TargetResult> MeasureConnectsAsync()
     {
         var command = new Command(workspace.Checkout.Kvbench,
             ["connect", "--clients", _options.Clients, .. cluster.LoadArguments]);
@@ -129,7 +129,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         var (puts, _) = await ObserveAsync("connects", () => Task.Run(() => (code, output, errors) = command.TryRun()));
         if (output.Length == 0) throw new BenchException($"The clients could not connect: {errors}");
         var seconds = (double)JsonNode.Parse(output)!["all_done_ms"]! / 1000;
-        return new ScaleResult($"{_options.Clients:N0} TLS clients connect at once",
+        return new TargetResult($"{_options.Clients:N0} TLS clients connect at once",
             $"{seconds:F1} s; an established client has a p99 of {puts.P99:F1} ms",
             $"at most {ConnectSecondsMax} s; no failed call", seconds <= ConnectSecondsMax)
         {

@@ -1,5 +1,3 @@
-using KvStore.Bench.Suite.Scale;
-
 namespace KvStore.Bench.Suite.Production;
 
 /// <summary>
@@ -18,23 +16,16 @@ internal sealed class ProductionBench(Workspace workspace, Floors floors)
 
     public async Task RunAsync(TextWriter output)
     {
-        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
-        List<ScaleResult> rows = etcdVersion is null ? [] : [.. MeasurePuts(etcdVersion)];
+        var etcdVersion = _options.Etcd.Version;
+        List<TargetResult> rows = etcdVersion is null ? [] : [.. MeasurePuts(etcdVersion)];
         rows.AddRange(await MaintenanceBench.RunAsync(workspace));
-        output.WriteLine($"\nProduction setup: {Environment.ProcessorCount} cores, {etcdVersion ?? "no etcd"}; nodes "
+        TargetTable.Write(output,
+            $"Production setup: {Environment.ProcessorCount} cores, {etcdVersion ?? "no etcd"}; nodes "
             + $"that lead groups: {(int)_options.Leaders}; the ratios to etcd are medians of {_options.Rounds} rounds "
-            + $"of {_options.Seconds} s.\n");
-        output.WriteLine("| load | measured | target | target met |");
-        output.WriteLine("|---|---|---|---|");
-        foreach (var row in rows)
-        {
-            output.WriteLine($"| {row.Load} | {row.Measured}{(row.Fault is null ? "" : $"; failed: {row.Fault}")} "
-                + $"| {row.Target} | {(row is { IsMet: true, Fault: null } ? "yes" : "no")} |");
-        }
-        output.WriteLine();
+            + $"of {_options.Seconds} s.", rows);
     }
 
-    private IEnumerable<ScaleResult> MeasurePuts(string etcdVersion)
+    private IEnumerable<TargetResult> MeasurePuts(string etcdVersion)
     {
         var measurements = new Measurements(workspace);
         for (var round = 1; round <= _options.Rounds; round++)
@@ -57,7 +48,7 @@ internal sealed class ProductionBench(Workspace workspace, Floors floors)
             let ratio = table.ThroughputRatio(put.Target, "put", put.Callers)
             let cpu = $"{table.ServerMicrosecondsPerPut(put.Target, put.Callers):N1} against "
                 + $"{table.ServerMicrosecondsPerPut("etcd", put.Callers):N1} µs of server CPU time each"
-            select new ScaleResult($"{put.Target} puts, {put.Callers} callers",
+            select new TargetResult($"{put.Target} puts, {put.Callers} callers",
                 $"{(ratio is null ? "failed" : $"{ratio:F1} times etcd, with {cpu}")}", $"at least {put.Ratio} times",
                 ratio >= put.Ratio);
     }

@@ -7,11 +7,11 @@ namespace KvStore.Bench.Suite.RealData;
 
 /// <summary>
 /// Measures reads, disk space and backups on data that was written in random key order and exceeds the record memory,
-/// compares with etcd, and prints the results and targets.
+/// and compares with etcd.
 /// </summary>
-internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
+internal sealed class RealDataBench(Workspace workspace, Sizes options) : IAsyncDisposable
 {
-    private const double JsonGigabytes = 1, RandomGigabytes = 0.25, RestoreGigabytes = 0.3;
+    private const double JsonGigabytes = 1, RandomGigabytes = 0.25;
     private const int CacheKeys = 100_000_000, CacheMebibytes = 4096, Callers = 64, SmallValueBytes = 100;
     private const int MemoryMebibytesMin = 512, FullRecordMebibytes = 256, RecordMebibytesMin = 16;
 
@@ -25,70 +25,44 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
     private static readonly RecordSet Documents = RecordSet.Json(RecordSet.OneRange),
         SmallValues = new(SmallValueBytes, RecordSet.OneRange);
 
-    private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
-
     /// <summary>
     /// The node that the previous row filled. The next row reuses it if that row needs the same records.
     /// </summary>
     private LargeNode? _filled;
 
-    private bool WithEtcd => _etcdVersion is not null;
+    public async Task<TargetResult> MeasureScanAsync() =>
+        await ScanBench.MeasureAsync(workspace, await FillAsync(Documents, JsonGigabytes));
 
-    /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public async Task RunAsync(TextWriter output)
+    public async Task<List<TargetResult>> MeasureJsonSpaceAsync(double insertedMax, double overwrittenMax) =>
+        await new SpaceBench(workspace, await FillAsync(Documents, JsonGigabytes))
+            .MeasureAsync("JSON documents", insertedMax, overwrittenMax);
+
+    public async Task<TargetResult> MeasureBackupAsync() =>
+        BackupBench.Measure(workspace, await FillAsync(SmallValues, RandomGigabytes));
+
+    public async Task<List<TargetResult>> MeasureRandomSpaceAsync(double insertedMax, double overwrittenMax) =>
+        await new SpaceBench(workspace, await FillAsync(SmallValues, RandomGigabytes))
+            .MeasureAsync($"random values of {SmallValueBytes} bytes", insertedMax, overwrittenMax);
+
+    public Task<TargetResult> MeasureListsAsync() => new ListBench(workspace, JsonGigabytes * options.Fraction, Callers)
+        .MeasureAsync(Settings(FittingMebibytes), workspace.Options.WithEtcd);
+
+    public async Task<List<TargetResult>> MeasureEtcdApiAsync(double ratioMin)
     {
-        var heading = $"Real data: {Environment.ProcessorCount} cores, {_etcdVersion ?? "no etcd"}, keys in random "
-            + $"order; rates are medians of {options.Rounds} rounds of {options.Seconds} s.";
-        try
-        {
-            await new TargetTable(heading, options.Reductions()) { HasEtcdColumn = true }
-                .MeasureAsync(options.Rows<RealDataRow>(), MeasureAsync, output, workspace.Interrupted);
-        }
-        finally
-        {
-            await StopNodeAsync();
-        }
+        using var api = workspace.With(workspace.Options with { Callers = [Callers] });
+        return await new EtcdApiComparison(api).MeasureGetsAndUpdatesAsync(ratioMin);
     }
 
-    private async Task<List<TargetResult>> MeasureAsync(RealDataRow row)
-    {
-        if (row > RealDataRow.Random) await StopNodeAsync();
-        return row switch
-        {
-            RealDataRow.Scan => [await ScanBench.MeasureAsync(workspace, await FillAsync(Documents, JsonGigabytes))],
-            RealDataRow.Json => await new SpaceBench(workspace, await FillAsync(Documents, JsonGigabytes))
-                .MeasureAsync("JSON documents", insertedMax: 0.45, overwrittenMax: 1),
-            RealDataRow.Backup => [BackupBench.Measure(workspace, await FillAsync(SmallValues, RandomGigabytes))],
-            RealDataRow.Random => await new SpaceBench(workspace, await FillAsync(SmallValues, RandomGigabytes))
-                .MeasureAsync($"random values of {SmallValueBytes} bytes", insertedMax: 1.6, overwrittenMax: 2.5),
-            RealDataRow.Restore =>
-                [await new RestoreBench(workspace, RestoreGigabytes * options.Fraction).MeasureAsync()],
-            RealDataRow.Lists => [await new ListBench(workspace, JsonGigabytes * options.Fraction, Callers)
-                .MeasureAsync(Settings(FittingMebibytes), WithEtcd)],
-            RealDataRow.Api => await MeasureEtcdApiAsync(),
-            RealDataRow.Ycsb => await MeasureYcsbAsync(),
-            RealDataRow.Puts => SpreadPutBench.Measure(workspace, WithEtcd, (Callers, RatioMin: 5)),
-            RealDataRow.Cpu => CheckoutComparison.AgainstTarget(workspace, options.Pairs, CheckoutComparison.RatioMax),
-            _ => [await MeasureCacheAsync()],
-        };
-    }
-
-    private async Task<List<TargetResult>> MeasureEtcdApiAsync()
-    {
-        using var api = workspace.With(workspace.Options with { Callers = [Callers], WithEtcd = WithEtcd });
-        return await new EtcdApiComparison(api).MeasureGetsAndUpdatesAsync(ratioMin: 2.5);
-    }
-
-    private async Task<List<TargetResult>> MeasureYcsbAsync()
+    public async Task<List<TargetResult>> MeasureYcsbAsync(double ratioMin)
     {
         using var spread =
             workspace.With(workspace.Options with { Callers = [Callers], Leaders = LeaderPlacement.Spread });
         var workloads = Array.FindAll(Workload.All, workload => workload.Name is "a" or "e");
         return await new YcsbComparison(spread, YcsbOptions.AllWorkloads with { Workloads = workloads })
-            .MeasureTargetsAsync(ratioMin: 5);
+            .MeasureTargetsAsync(ratioMin);
     }
 
-    private async Task<TargetResult> MeasureCacheAsync()
+    public async Task<TargetResult> MeasureCacheAsync()
     {
         await using var node = await LargeNode.StartAsync(workspace,
             SmallValues with { Letters = RecordSet.FourRanges }, Settings(CacheMebibytes));
@@ -126,6 +100,8 @@ internal sealed class RealDataBench(Workspace workspace, TargetOptions options)
         ["RecordMemoryMebibytes"] = Math.Max(RecordMebibytesMin, (int)(FullRecordMebibytes * options.Fraction)),
         ["CompressionDelaySeconds"] = 0,
     };
+
+    public ValueTask DisposeAsync() => new(StopNodeAsync());
 
     private async Task StopNodeAsync()
     {

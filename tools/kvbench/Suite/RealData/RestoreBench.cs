@@ -20,23 +20,16 @@ internal sealed class RestoreBench(Workspace workspace, double gigabytes)
 
     private double Bytes => (double)_keys * Documents.RecordBytes;
 
-    public async Task<TargetResult> MeasureAsync()
+    public async Task<TargetResult> MeasureAsync(Checkout? other)
     {
         var (load, target) = ($"CPU time of a restore per byte, {Bytes / 1e6:N0} MB of JSON", "at most two thirds");
-        if (workspace.Options.OtherCheckout is not { } root)
-            return new(load, "not measured without --against", null, target, null);
-        var other = new Checkout(root);
+        if (other is null) return new(load, "not measured without --against", null, target, null);
         using var files = workspace.With(workspace.Options);
         var (ourBackup, otherBackup) = (files.PathOf("ours"), files.PathOf("other"));
         await BackUpAsync(workspace.Checkout, ourBackup);
         await BackUpAsync(other, otherBackup);
-        List<(Cost Ours, Cost Other)> pairs = [];
-        while (pairs.Count < workspace.Options.Rounds)
-        {
-            var first = pairs.Count % 2 == 0 ? await RestoreAsync(other, otherBackup) : null;
-            var ours = await RestoreAsync(workspace.Checkout, ourBackup);
-            pairs.Add((ours, first ?? await RestoreAsync(other, otherBackup)));
-        }
+        var pairs = await Pairs.MeasureAsync(workspace.Options.Rounds, (workspace.Checkout, Backup: ourBackup),
+            (Checkout: other, Backup: otherBackup), side => RestoreAsync(side.Checkout, side.Backup));
         var ratio = Median(pair => pair.Ours.Nanoseconds / pair.Other.Nanoseconds);
         return new(load, $"{ratio:N2} times that of {other.Name}: {Median(pair => pair.Ours.Nanoseconds):N1} against "
             + $"{Median(pair => pair.Other.Nanoseconds):N1} ns, at {Median(pair => pair.Ours.MegabytesPerSecond):N0} "

@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Regions;
 /// network round trips that it should need. Reaching a quorum costs the leader one round trip. Every region has a
 /// replica, so a read from the nearest replica costs no round trip between regions.
 /// </summary>
-internal sealed class BudgetBench(RegionCluster cluster, TargetOptions options, string region,
+internal sealed class BudgetBench(RegionCluster cluster, Sizes options, string region,
     CancellationToken interrupted)
 {
     private const int SamplesMin = 5;

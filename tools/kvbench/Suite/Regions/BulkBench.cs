@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Regions;
 /// Measures the throughput of a replica copy, a range move and a backup between distant regions, and compares it with
 /// the throughput of the same tasks without network delay.
 /// </summary>
-internal sealed class BulkBench(Workspace workspace, TargetOptions options)
+internal sealed class BulkBench(Workspace workspace, Sizes options)
 {
     private const int ValueBytes = 1024, Loaders = 4096;
     private const double RatioMin = 0.5;

@@ -2,31 +2,15 @@ using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Regions;
 
-/// <summary>Measures clusters that span three simulated regions, and prints the results and targets.</summary>
-internal sealed class RegionBench(Workspace workspace, TargetOptions options)
+/// <summary>Measures clusters that span three simulated regions.</summary>
+internal sealed class RegionBench(Workspace workspace, Sizes options)
 {
     private const double PutRatioMin = 0.8;
     private static readonly int[] PutCallers = [256, 4096];
     private static readonly TimeSpan RoundTrip = RegionLayout.Distant.RoundTrip, Jitter = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public Task RunAsync(TextWriter output) => new TargetTable(
-            $"Three regions {RoundTrip.TotalMilliseconds} ms apart, {Environment.ProcessorCount} cores; leaders in "
-            + $"{RegionLayout.Home} with --survive region; the load is {options.Rate:N0} puts per second.",
-            options.Reductions())
-        .MeasureAsync(options.Rows<RegionRow>(), MeasureAsync, output, workspace.Interrupted);
-
-    private async Task<List<TargetResult>> MeasureAsync(RegionRow row) => row switch
-    {
-        RegionRow.Budgets => await MeasureBudgetsAsync(),
-        RegionRow.Puts => await MeasurePutsAsync(),
-        RegionRow.Bulk => await new BulkBench(workspace, options).RunAsync(),
-        RegionRow.Jitter => [await MeasureJitterAsync()],
-        _ => await RegionLossBench.RunAsync(workspace),
-    };
-
-    private async Task<List<TargetResult>> MeasureBudgetsAsync()
+    public async Task<List<TargetResult>> MeasureBudgetsAsync()
     {
         await using var cluster = await RegionCluster.StartAsync(workspace, RegionLayout.Distant);
         return
@@ -36,7 +20,7 @@ internal sealed class RegionBench(Workspace workspace, TargetOptions options)
         ];
     }
 
-    private async Task<List<TargetResult>> MeasurePutsAsync()
+    public async Task<List<TargetResult>> MeasurePutsAsync()
     {
         var loopback = await MeasurePutRatesAsync(RegionLayout.Loopback);
         var distant = await MeasurePutRatesAsync(RegionLayout.Distant);
@@ -83,7 +67,7 @@ internal sealed class RegionBench(Workspace workspace, TargetOptions options)
     /// Counts the elections under network jitter. The groups are idle for the first half of the time, so that only
     /// heartbeats prevent elections, and under load for the second half.
     /// </summary>
-    private async Task<TargetResult> MeasureJitterAsync()
+    public async Task<TargetResult> MeasureJitterAsync()
     {
         await using var cluster =
             await RegionCluster.StartAsync(workspace, RegionLayout.Distant with { Jitter = Jitter });

@@ -35,7 +35,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
     /// </summary>
     public string? Fault => Volatile.Read(ref _fault);
 
-    public FormattableString Summary =>
+    public string Summary =>
         $"{_puts:N0} puts, {_failedCalls} failed calls, {_wrongEvents} lost or repeated events";
 
     public static async Task<CheckedLoad> StartAsync(KvKeyspace keyspace, NumberedKeys keys, int putsPerSecond)

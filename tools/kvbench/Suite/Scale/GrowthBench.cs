@@ -17,9 +17,9 @@ internal static class GrowthBench
     /// <param name="Placement">Changes whenever a range or a replica moves.</param>
     private sealed record Sample(double Ratio, int Groups, string Placement);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
+    public static async Task<TargetResult> RunAsync(Workspace workspace, Sizes options)
     {
-        var (keys, interrupted) = (new NumberedKeys("user/", workspace.Options.Keys), workspace.Interrupted);
+        var (keys, interrupted) = (new NumberedKeys("user/", options.Keys), workspace.Interrupted);
         await using var cluster = await ScaleCluster.StartAsync(workspace, new() { ["BalanceKeyspaceMebibytes"] = 0 });
         await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted);
         await using var load =
@@ -43,9 +43,9 @@ internal static class GrowthBench
         var quiet = clock.Elapsed - lastMove;
         await load.FinishAsync();
 
-        FormattableString even = $"above {RatioMax} for {lastUneven.TotalSeconds:0} s";
-        FormattableString moves = $"last move after {lastMove.TotalSeconds:0} s, none for {quiet.TotalSeconds:0} s";
-        return new ScaleResult($"3 nodes grow to 6 with {keys.Count:N0} keys in a new keyspace",
+        var even = $"above {RatioMax} for {lastUneven.TotalSeconds:0} s";
+        var moves = $"last move after {lastMove.TotalSeconds:0} s, none for {quiet.TotalSeconds:0} s";
+        return new TargetResult($"3 nodes grow to 6 with {keys.Count:N0} keys in a new keyspace",
             $"fullest node {sample.Ratio:0.00} times the mean, {even}; {moves}; {sample.Groups} groups; {load.Summary}",
             "at most 1.3 within 5 minutes; then no move for 10 minutes", lastMove <= TimeMax && lastUneven <= TimeMax)
         {

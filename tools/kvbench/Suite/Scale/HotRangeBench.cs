@@ -15,7 +15,7 @@ internal static class HotRangeBench
     private const int SamplesMin = 5;
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(3), Poll = TimeSpan.FromSeconds(1);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace)
+    public static async Task<TargetResult> RunAsync(Workspace workspace)
     {
         var (keys, interrupted) = (new NumberedKeys("user/", Keys), workspace.Interrupted);
         // A fixed rate saturates only some machines, so the cluster is told to act on the rate alone.
@@ -38,7 +38,7 @@ internal static class HotRangeBench
         var seconds = clock.Elapsed.TotalSeconds;
         await load.FinishAsync();
 
-        return new ScaleResult($"{PutsPerSecond:N0} puts per second concentrated on one range",
+        return new TargetResult($"{PutsPerSecond:N0} puts per second concentrated on one range",
             $"after {seconds:0} s, the busiest of {groups} groups serves {share * 100:0} %; {load.Summary}",
             "split and spread (no group above 50 %) within 3 minutes", samples == SamplesMin)
         {

@@ -19,18 +19,27 @@ internal static class ManyGroupsBench
     /// </summary>
     public sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
+    public static async Task<TargetResult> RunAsync(Workspace workspace, Sizes options)
     {
         var few = await MeasureAsync(workspace, FewGroups, options.Ranges);
         var many = await MeasureAsync(workspace, options.Groups, options.Ranges);
         var (ratio, replicas) = (many.PutsPerSecond / few.PutsPerSecond, Nodes * (options.Groups - FewGroups));
         var percent = 100 * (many.IdleCores - few.IdleCores) / replicas;
         var mebibytes = (many.IdleMebibytes - few.IdleMebibytes) / replicas;
-        FormattableString rates = $"{many.PutsPerSecond:N0} against {few.PutsPerSecond:N0} puts per second";
-        FormattableString idle = $"each further idle group takes {percent:0.00} % of a core and {mebibytes:0.0} MiB";
-        return new ScaleResult($"{options.Groups} groups and {options.Ranges:N0} ranges, {Callers} callers",
+        var rates = $"{many.PutsPerSecond:N0} against {few.PutsPerSecond:N0} puts per second";
+        var idle = $"each further idle group takes {percent:0.00} % of a core and {mebibytes:0.0} MiB";
+        return new TargetResult($"{options.Groups} groups and {options.Ranges:N0} ranges, {Callers} callers",
             $"{rates}, {ratio * 100:0} %; {idle} per node", "at least 70 % of the put rate with 4 groups",
             ratio >= RatioMin);
+    }
+
+    public static async Task<TargetResult> CompareRangesAsync(Workspace workspace, Sizes sizes, double ratioMin)
+    {
+        var few = (await MeasureAsync(workspace, sizes.Groups, ranges: null)).PutsPerSecond;
+        var many = (await MeasureAsync(workspace, sizes.Groups, sizes.Ranges)).PutsPerSecond;
+        return new($"puts over {sizes.Groups} groups and {sizes.Ranges:N0} ranges",
+            $"{many:N0} per second, {100 * many / few:N0}% of the rate with one range per group ({few:N0})",
+            $"{100 * ratioMin}%", many / few >= ratioMin);
     }
 
     /// <param name="workspace">Where the nodes store their data.</param>

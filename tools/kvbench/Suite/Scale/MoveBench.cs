@@ -14,7 +14,7 @@ internal static class MoveBench
     /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(300);
 
-    public static async Task<ScaleResult> RunAsync(Workspace workspace, TargetOptions options)
+    public static async Task<TargetResult> RunAsync(Workspace workspace, Sizes options)
     {
         var interrupted = workspace.Interrupted;
         await using var cluster =
@@ -39,7 +39,7 @@ internal static class MoveBench
         await load.FinishAsync();
 
         var p99 = pauses.Order().ElementAt((int)Math.Ceiling(pauses.Count * 0.99) - 1);
-        return new ScaleResult(
+        return new TargetResult(
             $"a {options.RangeMebibytes} MiB range moved {options.Moves} times at {PutsPerSecond:N0} puts per second",
             $"write pause p50 {BenchTable.Median(pauses):0} ms, p99 {p99:0} ms; {load.Summary}",
             "p99 at most 100 ms; no failed call; no lost or repeated event", p99 <= PauseMax.TotalMilliseconds)

@@ -4,35 +4,15 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite.Sharding;
 
 /// <summary>Measures what sharding costs an application, and when balancing makes it pay that cost.</summary>
-internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
+internal sealed class ShardingBench(Workspace workspace, Sizes sizes)
 {
-    private const int Groups = 4, GetsPerSecond = 1000, LockWaiters = 32, SplitSecondsMax = 120;
+    private const int Groups = 4, GetsPerSecond = 1000, LockWaiters = 32;
 
     private readonly SuiteOptions _options = workspace.Options;
 
     private int Callers => _options.Callers[0];
 
-    /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public async Task RunAsync(TextWriter output)
-    {
-        var heading = $"Sharding: three nodes unless stated, {Environment.ProcessorCount} cores, spread leaders, "
-            + $"{Callers} HTTP callers on all nodes; medians of {sizes.Rounds} rounds of {sizes.Seconds} s.";
-        var scaling = new NodeScalingBench(workspace);
-        await new TargetTable(heading, sizes.Reductions()).MeasureAsync(sizes.Rows<ShardingRow>(), row => row switch
-        {
-            ShardingRow.Balanced => MeasureAfterGetsAsync(),
-            ShardingRow.Saturated => AwaitSplitAsync(),
-            ShardingRow.Groups => CompareGroupsAsync(),
-            ShardingRow.Guards => CompareReleasesAsync(),
-            ShardingRow.Rounds => CountRoundsAsync(),
-            ShardingRow.Waiters => MeasureBesideWaitersAsync(),
-            ShardingRow.Nodes3 => scaling.MeasureAsync(nodes: 3),
-            ShardingRow.Nodes6 => scaling.MeasureAsync(nodes: 6),
-            _ => scaling.MeasureAsync(nodes: 12),
-        }, output, workspace.Interrupted);
-    }
-
-    private async Task<List<TargetResult>> MeasureAfterGetsAsync()
+    public async Task<List<TargetResult>> MeasureAfterGetsAsync(double ratioMax)
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace);
         var read = await ShardedData.CreateAsync(cluster, "read", groups: 1);
@@ -44,23 +24,23 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
         await cluster.Client.Cluster.PauseBalancingAsync();
         var (ratio, times) = await CompareCpuAsync(cluster, read.InsertAsync, cluster, unread.InsertAsync);
         return [AtMost($"CPU time of an indexed insert after {GetsPerSecond:N0} gets per second, against without",
-            ratio, 1.1, $"{times}; groups: {await read.CountRecordGroupsAsync()}; {balance.Summary}")];
+            ratio, ratioMax, $"{times}; groups: {await read.CountRecordGroupsAsync()}; {balance.Summary}")];
     }
 
-    private async Task<List<TargetResult>> AwaitSplitAsync()
+    public async Task<List<TargetResult>> AwaitSplitAsync(int secondsMax)
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace);
         var data = await ShardedData.CreateAsync(cluster, "hot", groups: 1);
         await cluster.Client.Cluster.EnableBalancingAsync();
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed.TotalSeconds <= SplitSecondsMax && await data.CountRecordGroupsAsync() == 1)
+        while (clock.Elapsed.TotalSeconds <= secondsMax && await data.CountRecordGroupsAsync() == 1)
             (await LoadDriver.RunClosedAsync(data.GetAsync, Callers, After(2))).RequireSuccess();
         var balance = await cluster.Client.Cluster.GetBalanceAsync();
-        return [AtMost("seconds until a saturated range is split", clock.Elapsed.TotalSeconds, SplitSecondsMax,
+        return [AtMost("seconds until a saturated range is split", clock.Elapsed.TotalSeconds, secondsMax,
             balance.Summary)];
     }
 
-    private async Task<List<TargetResult>> CompareGroupsAsync()
+    public async Task<List<TargetResult>> CompareGroupsAsync(double ratioMax, double updateMax)
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace);
         var one = await ShardedData.CreateAsync(cluster, "one", groups: 1);
@@ -71,16 +51,16 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
         var put = await CompareCpuAsync(cluster, four.PutAsync, cluster, one.PutAsync);
         return
         [
-            AtMost("CPU time of an indexed insert, four groups against one", insert.Ratio, 2.8, insert.Times),
-            AtMost("CPU time of a transfer, four groups against one", transfer.Ratio, 2.8, transfer.Times),
+            AtMost("CPU time of an indexed insert, four groups against one", insert.Ratio, ratioMax, insert.Times),
+            AtMost("CPU time of a transfer, four groups against one", transfer.Ratio, ratioMax, transfer.Times),
             AtMost("the same for a put that changes no entry, against a plain put's ratio", update.Ratio / put.Ratio,
-                1.15, $"{update.Times}; plain: {put.Times}"),
+                updateMax, $"{update.Times}; plain: {put.Times}"),
         ];
     }
 
-    private async Task<List<TargetResult>> CompareReleasesAsync()
+    public async Task<List<TargetResult>> CompareWithAsync(Checkout? baseline, double cpuMax, double rateMin)
     {
-        var baseline = new Checkout(_options.OtherCheckout ?? throw new BenchException("This row needs --against."));
+        if (baseline is null) throw new BenchException("This row needs --against.");
         using var other = workspace.With(_options with { BasePort = _options.SecondPort }, baseline);
         await using var ours = await ShardedCluster.StartAsync(workspace);
         await using var theirs = await ShardedCluster.StartAsync(other);
@@ -93,10 +73,11 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
         var rate = hot.RatioTo(hotBefore, round => round.PerSecond);
         return
         [
-            AtMost($"CPU time of an insert in one group, against {baseline.Name}", insert.Ratio, 1.03, insert.Times),
-            AtMost("the same for a transfer", transfer.Ratio, 1.03, transfer.Times),
+            AtMost($"CPU time of an insert in one group, against {baseline.Name}", insert.Ratio, cpuMax, insert.Times),
+            AtMost("the same for a transfer", transfer.Ratio, cpuMax, transfer.Times),
             new($"rate of transfers between two hot keys, against {baseline.Name}",
-                $"{rate:N2} ({hot.Throughput.PerSecond:N0} per second)", null, "at least 0.9", rate >= 0.9),
+                $"{rate:N2} ({hot.Throughput.PerSecond:N0} per second)", null, $"at least {rateMin}",
+                rate >= rateMin),
         ];
 
         static async Task<MeasuredLoad> HotLoadAsync(ShardedCluster cluster) =>
@@ -106,7 +87,7 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
     /// <summary>
     /// One node leads all groups and is far from the others, so that a latency is a multiple of one consensus round.
     /// </summary>
-    private async Task<List<TargetResult>> CountRoundsAsync()
+    public async Task<List<TargetResult>> CountRoundsAsync(int max)
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace, nodes: 3, LeaderPlacement.One,
             "--regions", "eu,us,ap", "--round-trip", "40ms");
@@ -124,7 +105,7 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
         async Task<TargetResult> RoundsAsync(string name, Func<ValueTask> commit)
         {
             var p50 = await LatencyAsync(commit);
-            return AtMost($"consensus rounds of {name}", Math.Round(p50 / put), 2, $"{p50:N0} ms, a put {put:N0} ms");
+            return AtMost($"consensus rounds of {name}", Math.Round(p50 / put), max, $"{p50:N0} ms, a put {put:N0} ms");
         }
 
         // The pause between calls lets each commit release its locks before the next one begins.
@@ -132,7 +113,7 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
             (await LoadDriver.RunOpenAsync(call, perSecond: 3, After(sizes.Seconds))).RequireSuccess().P50;
     }
 
-    private async Task<List<TargetResult>> MeasureBesideWaitersAsync()
+    public async Task<List<TargetResult>> MeasureBesideWaitersAsync(double ratioMax, double syncsMax)
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace);
         await using var unary =
@@ -147,9 +128,9 @@ internal sealed class ShardingBench(Workspace workspace, TargetOptions sizes)
         return
         [
             AtMost($"p50 of a unary put beside {LockWaiters} lock waiters, against an SDK put's",
-                BenchTable.Median(rounds.Select(round => round.Unary / round.Sdk)), 1.5,
+                BenchTable.Median(rounds.Select(round => round.Unary / round.Sdk)), ratioMax,
                 $"{BenchTable.Median(rounds.Select(round => round.Unary)):N1} ms"),
-            AtMost("syncs of all nodes per put to one group", syncs / puts, 0.15, $"{puts:N0} puts"),
+            AtMost("syncs of all nodes per put to one group", syncs / puts, syncsMax, $"{puts:N0} puts"),
         ];
 
         Task<double> CountSyncsAsync() => NodeMetrics.SumAsync(workspace, nodes: 3, "kvstore_log_sync_seconds_count");

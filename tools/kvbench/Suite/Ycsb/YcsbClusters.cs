@@ -9,7 +9,7 @@ internal sealed class YcsbClusters(Workspace workspace)
     private const string KeyspaceName = "ycsb";
 
     private readonly SuiteOptions _options = workspace.Options;
-    private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
+    private readonly string? _etcdVersion = workspace.Options.Etcd.Version;
 
     public string Setup => $"{Environment.ProcessorCount} cores, {_etcdVersion ?? "no etcd"}; three nodes with TLS, "
         + $"of which {(int)_options.Leaders} lead groups; {_options.Keys:N0} records of 1 KB";

@@ -1,4 +1,4 @@
-namespace KvStore.Bench.Suite.Comparisons;
+namespace KvStore.Bench.Suite;
 
 /// <summary>A limit on the ratio of two figures.</summary>
 /// <param name="Name">The row's description, which names both loads.</param>
@@ -17,6 +17,9 @@ internal sealed record RatioTarget(string Name, string Unit, double Limit)
     public static RatioTarget P50(string loads, double ratioMax) =>
         new($"one caller's p50 of {loads}", "µs", ratioMax) { Figure = result => 1000 * result.P50 };
 
+    public static RatioTarget P99(string loads, double ratioMax) =>
+        new($"p99 of {loads}", "ms", ratioMax) { Figure = result => result.P99 };
+
     public static RatioTarget Rate(string loads, double ratioMin) =>
         new($"rate of {loads}", "per second", ratioMin) { Figure = result => result.PerSecond, IsMinimum = true };
 
@@ -24,8 +27,11 @@ internal sealed record RatioTarget(string Name, string Unit, double Limit)
         MeasuredLoad baseline)
     {
         await MeasuredLoad.MeasureInTurnAsync(workspace, callers, load, baseline);
-        return Of(load.RatioTo(baseline, Figure), load.Median(Figure), baseline.Median(Figure));
+        return Of(load, baseline);
     }
+
+    public TargetResult Of(MeasuredLoad load, MeasuredLoad baseline) =>
+        Of(load.RatioTo(baseline, Figure), load.Median(Figure), baseline.Median(Figure));
 
     public TargetResult Of(double ratio, double figure, double baseline) =>
         new(Name, $"{ratio:N2} times: {figure:N1} against {baseline:N1} {Unit}", null, Text,

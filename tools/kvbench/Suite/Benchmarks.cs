@@ -1,0 +1,324 @@
+using KvStore.Bench.Suite.Cliffs;
+using KvStore.Bench.Suite.Comparisons;
+using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.HttpApi;
+using KvStore.Bench.Suite.Indexes;
+using KvStore.Bench.Suite.Large;
+using KvStore.Bench.Suite.RealData;
+using KvStore.Bench.Suite.Regions;
+using KvStore.Bench.Suite.Scale;
+using KvStore.Bench.Suite.Sharding;
+using KvStore.Bench.Suite.Ycsb;
+using static KvStore.Bench.Suite.Comparisons.ComparedCall;
+using static KvStore.Bench.Suite.Comparisons.ComparedStores;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>
+/// The table of benchmarks. The command line selects the first one whose flags it contains. Rows of reads precede
+/// rows of writes on the same setup, because writes leave background work and make etcd's reads slower.
+/// </summary>
+internal static class Benchmarks
+{
+    public static readonly Benchmark[] All =
+    [
+        new("--requests", "the servers' CPU time per request, against a release", Rounds(11, 5), Seconds(2, 1))
+        {
+            Heading = CompareBench.Describe,
+            Groups =
+            [
+                On(w => new ComparedStores(w),
+                    Request("followerget", HttpGet, Follower, "0.6.0", cpuMax: 0.8),
+                    Request("leaderget", HttpGet, Leader, "0.6.0", cpuMax: 0.9, p99Max: 1),
+                    Request("followerput", HttpPut, Follower, "0.6.0", cpuMax: 0.9),
+                    Request("leaderput", HttpPut, Leader, "0.6.0", cpuMax: 0.9, p99Max: 1),
+                    Request("unary", UnaryPut, Leader, "0.6.0", cpuMax: 1),
+                    Request("sdkget", SdkGet, Leader, "0.6.0", cpuMax: 1),
+                    Request("sdkput", SdkPut, Leader, "0.6.0", cpuMax: 1)),
+            ],
+        },
+        new("--leader-puts", "the same for unbatched puts to the leader", Rounds(11, 5), Seconds(2, 1))
+        {
+            Heading = CompareBench.Describe,
+            Groups =
+            [
+                On(w => new ComparedStores(w),
+                    Request("http", HttpPut, Leader, "0.5.0", cpuMax: 1),
+                    Request("unary", UnaryPut, Leader, "0.5.0", cpuMax: 1)),
+            ],
+        },
+        new("--compare", "unbatched calls beside PostgreSQL, Valkey and etcd 3.6; followers; compression",
+            Rounds(3, 1), Seconds(2, 1), new("mebibytes", 256, 128, "cold", "the JSON documents on each node"),
+            new("gigabytes", 1, 0.25, "scan", "the scanned JSON documents"),
+            new("puts", 2_000_000, 700_000, "overwrites", "the puts on each release"))
+        {
+            Callers = "64 1", Accepts = ["--against-uncompressed"],
+            Heading = o => $"{CompareBench.Describe(o)}\n\n{CompareBench.Guarantees}\n",
+            Groups =
+            [
+                On(w => new CompareBench(w),
+                    new("gets", b => b.MeasurePeersAsync("gets", b.Stores.Gets)),
+                    new("httpget", b => b.ForwardAsync(HttpGet, RatioTarget.Cpu, ratioMax: 1.6)),
+                    new("latency", b => b.ForwardAsync(HttpGet, RatioTarget.P50, ratioMax: 3, callers: 1)),
+                    new("puts", b => b.MeasurePeersAsync("puts", b.Stores.Puts)),
+                    new("httpput", b => b.ForwardAsync(HttpPut, RatioTarget.Cpu, ratioMax: 1.3)),
+                    new("unary", b => b.ForwardAsync(UnaryPut, RatioTarget.Cpu, ratioMax: 1.3)),
+                    new("update", b => b.ForwardAsync(EtcdUpdate, RatioTarget.Cpu, ratioMax: 1.3)),
+                    new("valkey", b => b.AgainstValkeyAsync(putMax: 1, getMax: 2)),
+                    new("etcd", b => b.MeasureUpdateRateAsync(ratioMin: 2.6)),
+                    new("single", "0.5.0", (b, baseline) => b.MeasureSinglePutAsync(baseline, ratioMax: 0.75)),
+                    new("jobs", "0.6.0", (b, baseline) => b.Jobs.MeasureAsync(baseline, putsMax: 9, waitMax: 1.05))),
+                On(w => new CompressionBench(w, w.Sizes),
+                    new("cold", "0.5.0", (b, baseline) => b.MeasureColdGetsAsync(baseline, cpuMax: 1.5, spaceMax: 1.1)),
+                    new("scan", b => b.MeasureFirstScanAsync(ratioMax: 3)),
+                    new("overwrites", "0.4.0", (b, baseline) => b.MeasureOverwritesAsync(baseline, ratioMax: 1.03))
+                    {
+                        GivenBaseline = o => o.AgainstUncompressed,
+                    }),
+            ],
+        },
+        new("--cliffs", "hot keys, queues, many ranges, deleted keys, pauses and standbys",
+            Rounds(3, 1), Seconds(2, 1), new("pairs", 11, 3, "cpu", "pairs of measurements"),
+            new("groups", 16, null, "ranges", "the groups of both clusters"),
+            new("ranges", 1024, null, "ranges", "the ranges of the large cluster"),
+            new("deleted-keys", 300_000, null, "deleted", "the keys before the first live key"),
+            new("gigabytes", 10, 0.25, "pauses standby", "the data on each node, at most 5 for standby"),
+            new("keys", 2_000_000, 100_000, "indexed", "the indexed records of the larger standby"),
+            new("pause-seconds", 600, 20, "pauses standby indexed", "the duration, at most 60 with a standby"))
+        {
+            Callers = "128", Peer = o => o.Etcd, Heading = o => $"Three nodes, of which {(int)o.Leaders} lead groups.",
+            Groups =
+            [
+                Alone(HotKeys("counters", HotKeyScenario.Counters),
+                    HotKeys("stream", HotKeyScenario.Stream),
+                    HotKeys("queue", HotKeyScenario.Workers("queue", 10, HotKeyLoad.QueuedJobsAsync)),
+                    HotKeys("scheduler", HotKeyScenario.Workers("scheduler", 10, HotKeyLoad.ScheduledJobsAsync)),
+                    HotKeys("limiter", HotKeyScenario.Update("on one rate limiter", 8, HotKeyLoad.LimiterPermits)),
+                    HotKeys("enqueue", HotKeyScenario.Update("add jobs to one queue", 8, HotKeyLoad.NewJobs)),
+                    HotKeys("stock", HotKeyScenario.Update("sell from one stock", 8, HotKeyLoad.SalesAsync)),
+                    HotKeys("patch", HotKeyScenario.Update("patch their own fields of one 1 KB document", 6,
+                        HotKeyLoad.PatchesAsync)),
+                    HotKeys("semaphore", new HotKeyScenario("callers on one semaphore with 32 permits", 32, 8,
+                        HotKeyLoad.SemaphoreSlots)),
+                    new("ranges", w => ManyGroupsBench.CompareRangesAsync(w, w.Sizes, ratioMin: 0.8)),
+                    SpreadPuts((Callers: 64, RatioMin: 8), (Callers: 256, RatioMin: 12)),
+                    Cpu("0.2.0", ratioMax: 1),
+                    new("deleted", w => new DeletedKeysBench(w, w.Sizes.DeletedKeys).RunAsync(w.Options.WithEtcd)),
+                    new("pauses", w => new PauseBench(w, w.Sizes).RunAsync(w.Options.WithEtcd)),
+                    new("standby", w => new StandbyBench(w, w.Sizes).RunAsync()),
+                    new("indexed", w => new StandbyBench(w, w.Sizes).RunIndexedAsync())),
+            ],
+        },
+        new("--regions", "clusters in three regions that are 60 ms apart",
+            new("rounds", 3, 1, "puts bulk"), new("seconds", 3, 1, "budgets puts"),
+            new("rate", 1000, null, "budgets jitter", "background puts per second"),
+            new("mebibytes", 512, 128, "bulk", "the data that is copied, moved and backed up"),
+            new("jitter-seconds", 600, 20, "jitter", "the duration"))
+        {
+            Heading = o => $"Three regions {RegionLayout.Distant.RoundTrip.TotalMilliseconds} ms apart; leaders in "
+                + $"{RegionLayout.Home} with --survive region; the load is {o.Sizes.Rate:N0} puts per second.",
+            Groups =
+            [
+                Alone(new("budgets", w => new RegionBench(w, w.Sizes).MeasureBudgetsAsync()),
+                    new("puts", w => new RegionBench(w, w.Sizes).MeasurePutsAsync()),
+                    new("bulk", w => new BulkBench(w, w.Sizes).RunAsync()),
+                    new("jitter", w => new RegionBench(w, w.Sizes).MeasureJitterAsync()),
+                    new("loss", w => RegionLossBench.RunAsync(w))),
+            ],
+        },
+        new("--large", "memory, restarts and transfers with large data",
+            Rounds(3, 1), Seconds(2), new("pairs", 11, 3, "cpu", "pairs of measurements"),
+            new("fitting-keys", 20_000_000, null, "memory reclaim", "the final number of keys"),
+            new("keys", 100_000_000, 25_000_000, "keys", "the number of keys"),
+            new("memory-mebibytes", 4096, 1024, "keys", "the node's memory limit"),
+            new("gigabytes", 10, 2.5, "restart", "the size of the values"),
+            new("mebibytes", 128, null, "bulk", "the data that is copied, moved and restored"))
+        {
+            Callers = "128", Accepts = ["--key-order"], Heading = o => $"{o.KeyOrder} order of new keys.",
+            Groups =
+            [
+                Alone(new("memory", w => new LargeBench(w, w.Sizes).MeasureMemoryAsync(bytesPerKeyMax: 48)),
+                    new("keys", w => new LargeBench(w, w.Sizes).MeasureManyKeysAsync()),
+                    new("restart", w => new LargeBench(w, w.Sizes).MeasureRestartAsync(secondsMax: 5, ratioMax: 2)),
+                    new("reclaim", w => new ReclaimBench(w, w.Sizes.FittingKeys).MeasureAsync()),
+                    Cpu("0.3.0", CheckoutComparison.RatioMax),
+                    new("bulk", "0.3.0", (w, baseline) => new LargeBench(w, w.Sizes).MeasureBulkAsync(baseline))),
+            ],
+        },
+        new("--real-data", "reads, disk space and backups on realistic data",
+            Rounds(3), Seconds(2), new("pairs", 5, null, "cpu", "pairs of measurements"),
+            new("fraction", 1, 0.25, "", "the part of the full data and memory sizes"))
+        {
+            Callers = "128", Peer = o => o.Etcd, Heading = _ => "Keys in random order.",
+            Groups =
+            [
+                On(w => new RealDataBench(w, w.Sizes),
+                    new("scan", b => b.MeasureScanAsync()),
+                    new("json", b => b.MeasureJsonSpaceAsync(insertedMax: 0.45, overwrittenMax: 1)),
+                    new("backup", b => b.MeasureBackupAsync()),
+                    new("random", b => b.MeasureRandomSpaceAsync(insertedMax: 1.6, overwrittenMax: 2.5))),
+                Alone(new("restore", "0.4.0",
+                        (w, baseline) => new RestoreBench(w, gigabytes: 0.3 * w.Sizes.Fraction).MeasureAsync(baseline)),
+                    new("lists", w => new RealDataBench(w, w.Sizes).MeasureListsAsync()),
+                    new("api", w => new RealDataBench(w, w.Sizes).MeasureEtcdApiAsync(ratioMin: 2.5)),
+                    new("ycsb", w => new RealDataBench(w, w.Sizes).MeasureYcsbAsync(ratioMin: 5)),
+                    SpreadPuts((Callers: 64, RatioMin: 5)),
+                    Cpu("0.4.0", CheckoutComparison.RatioMax),
+                    new("cache", w => new RealDataBench(w, w.Sizes).MeasureCacheAsync())),
+            ],
+        },
+        new("--indexes", "secondary indexes, beside PostgreSQL with jsonb",
+            Rounds(3, 1), Seconds(2), new("pairs", 11, 3, "puts", "pairs of measurements"))
+        {
+            Peer = o => o.Postgres,
+            Heading = o => $"Three nodes, or a primary with a synchronous standby; {o.Callers[0]} callers; 1 KB "
+                + "documents with a unique and an ordinary index.",
+            Groups =
+            [
+                On(w => new IndexBench(w),
+                    new("commands", b => b.CountCommandsAsync()),
+                    new("lookups", b => b.MeasureLookupsAsync(ratioMax: 3)),
+                    new("pages", b => b.MeasurePagesAsync()),
+                    new("inserts", b => b.MeasureInsertsAsync(ratioMax: 1.5))),
+                Alone(Cpu("0.5.0", ratioMax: 1.03, ["put"], IndexBench.IndexOtherKeys) with { Name = "puts" }),
+            ],
+        },
+        new("--sharding", "the cost of sharding, and the capacity of 3 to 12 nodes",
+            Rounds(3, 1), Seconds(2, 1), new("quiet-seconds", 90, 75, "balanced", "the duration of the gets"))
+        {
+            Heading = o => $"Three nodes unless stated, spread leaders, {o.Callers[0]} HTTP callers on all nodes.",
+            Groups =
+            [
+                On(w => new ShardingBench(w, w.Sizes),
+                    new("balanced", b => b.MeasureAfterGetsAsync(ratioMax: 1.1)),
+                    new("saturated", b => b.AwaitSplitAsync(secondsMax: 120)),
+                    new("groups", b => b.CompareGroupsAsync(ratioMax: 2.8, updateMax: 1.15)),
+                    new("guards", "0.6.0", (b, baseline) => b.CompareWithAsync(baseline, cpuMax: 1.03, rateMin: 0.9)),
+                    new("rounds", b => b.CountRoundsAsync(max: 2)),
+                    new("waiters", b => b.MeasureBesideWaitersAsync(ratioMax: 1.5, syncsMax: 0.15))),
+                On(w => new NodeScalingBench(w),
+                    new("nodes3", b => b.MeasureAsync(nodes: 3)),
+                    new("nodes6", b => b.MeasureAsync(nodes: 6)),
+                    new("nodes12", b => b.MeasureAsync(nodes: 12))),
+            ],
+        },
+        new("--scale", "moves, growth and balancing; only a failed call or a lost event fails the run",
+            Rounds(5, 1), Seconds(3), new("moves", 50, 10, "move", "how often the range is moved"),
+            new("range-mebibytes", 64, null, "move", "the size of the range"),
+            new("keys", 2_000_000, null, "grow", "the keys in the keyspace"),
+            new("quiet-seconds", 600, 20, "grow", "how long nothing may move afterwards"),
+            new("groups", 16, null, "groups", "the groups of the large cluster"),
+            new("ranges", 1024, null, "groups", "the ranges of both clusters"))
+        {
+            HasLongWarmUp = true, EnforcesTargets = false,
+            Groups =
+            [
+                Alone(new("move", w => MoveBench.RunAsync(w, w.Sizes)),
+                    new("grow", w => GrowthBench.RunAsync(w, w.Sizes)),
+                    new("hot", w => HotRangeBench.RunAsync(w)),
+                    new("groups", w => ManyGroupsBench.RunAsync(w, w.Sizes))),
+            ],
+        },
+        new("--encryption", "a node that encrypts its files, against one that does not",
+            Rounds(5), Seconds(3), new("keys", 1_000_000))
+        {
+            Heading = o => $"Encryption at rest on one node with {o.Sizes.Keys:N0} values of 100 bytes.",
+            Groups =
+            [
+                On(w => new EncryptionBench(w, ratioMax: 1.1),
+                    new("space", b => b.MeasureSpaceAsync()), new("gets", b => b.MeasureGetsAsync()),
+                    new("restart", b => b.MeasureRestartAsync()), new("puts", b => b.MeasurePutsAsync())),
+            ],
+        },
+        new("--api http", "the HTTP API against etcd's JSON gateway and unary gRPC", Rounds(5), Seconds(3))
+        {
+            Peer = o => o.Etcd, Heading = _ => "16 B keys, 100 B values.",
+            Groups =
+            [
+                On(w => new HttpApiBench(w, rateRatioMin: 4, cpuRatioMax: 1.3),
+                    new("gets", b => b.CompareAsync("Gets", api => api.Get)),
+                    new("puts", b => b.CompareAsync("Puts", api => api.Put))),
+            ],
+        },
+        new("--api etcd --compaction", "the pauses of one large node during a compaction", Rounds(1),
+            new("seconds", 30, Meaning: "how long to measure after the history is gone"), new("gigabytes", 10))
+        {
+            RunAsync = (w, output) => new CompactionBench(w).RunAsync(output),
+        },
+        new("--api etcd", "the etcd API against etcd under Kubernetes' load", Rounds(3), Seconds(2))
+        {
+            Callers = "64 256", RunAsync = (w, output) => new EtcdApiComparison(w).RunAsync(output),
+        },
+        new("--sweep", "draws latency against throughput for one YCSB workload", Rounds(1), Seconds(5))
+        {
+            Leaders = LeaderPlacement.Spread, Accepts = ["--workload", "--rate", "--rate-max", "--chart"],
+            RunAsync = (w, output) => new RateSweep(w, w.Options.Ycsb.ForSweep()).RunAsync(output),
+        },
+        new("--workload", "YCSB workloads beside etcd, with spread leaders and TLS", Rounds(3), Seconds(2))
+        {
+            Leaders = LeaderPlacement.Spread, Accepts = ["--rate"],
+            RunAsync = (w, output) => new YcsbComparison(w, w.Options.Ycsb).RunAsync(output),
+        },
+        new("--production", "spread leaders, maintenance and many connecting clients",
+            Rounds(3), Seconds(2), MaintainedData)
+        {
+            Callers = "128", Leaders = LeaderPlacement.Spread, Accepts = ["--against"],
+            RunAsync = BenchSuite.RunProductionAsync,
+        },
+        new("--secure", "a cluster with TLS and users, against a plain one", Rounds(3), Seconds(3))
+        {
+            Callers = "64 256", RunAsync = (w, output) => Synchronously(() => new TlsComparison(w).Run(output)),
+        },
+        new("--transactions", "transactions across ranges", Rounds(3), Seconds(2))
+        {
+            Callers = "128", Accepts = ["--against"],
+            RunAsync = (w, output) => Synchronously(() => new TransactionBench(w).Run(output)),
+        },
+        new("--floors", "the performance floors, against etcd 3.4", Rounds(5), Seconds(3))
+        {
+            Callers = "1 64 256", HasLongWarmUp = true, Accepts = ["--peer"],
+            RunAsync = (w, output) => Synchronously(() => new EtcdComparison(w).Run(output).Check(output)),
+        },
+        // BenchSuite ends every benchmark without rows with this comparison, if --against is given.
+        new("--against", "the CPU time per operation, which may be 1.05 times the baseline's", Rounds(11), Seconds(2))
+        {
+            Callers = "128", RunAsync = (_, _) => Task.CompletedTask,
+        },
+        new("", "--floors, --transactions, --production and --workload all", Rounds(5), Seconds(3), MaintainedData)
+        {
+            Callers = "1 64 256", HasLongWarmUp = true, Accepts = ["--peer"], RunAsync = BenchSuite.RunDefaultAsync,
+        },
+    ];
+
+    private static Size MaintainedData =>
+        new("mebibytes", 128, Meaning: "the data that is scrubbed, copied, moved, restored and deleted");
+
+    private static Size Rounds(int full, int? quick = null) => new("rounds", full, quick);
+
+    private static Size Seconds(int full, int? quick = null) => new("seconds", full, quick);
+
+    private static RowGroup On<T>(Func<Workspace, T> setup, params Row<T>[] rows) where T : class => new(setup, rows);
+
+    /// <summary>Groups rows that start their own clusters.</summary>
+    private static RowGroup Alone(params Row<Workspace>[] rows) => On(w => w, rows);
+
+    private static Row<ComparedStores> Request(string name, ComparedCall call, int node, string release, double cpuMax,
+        double? p99Max = null) =>
+        new(name, release, (stores, baseline) => call.CompareReleasesAsync(stores, node, baseline, cpuMax, p99Max));
+
+    private static Row<Workspace> HotKeys(string name, params HotKeyScenario[] scenarios) =>
+        new(name, w => new HotKeyBench(w).RunAsync(scenarios, w.Options.WithEtcd));
+
+    private static Row<Workspace> SpreadPuts(params (int Callers, int RatioMin)[] targets) =>
+        new("puts", w => Task.FromResult(SpreadPutBench.Measure(w, w.Options.WithEtcd, targets)));
+
+    private static Row<Workspace> Cpu(string release, double ratioMax, string[]? operations = null,
+        Action<LocalCluster>? prepare = null) => new("cpu", release,
+        (w, baseline) => Task.FromResult(CheckoutComparison.AgainstTarget(w, baseline, ratioMax, operations, prepare)));
+
+    private static Task Synchronously(Action run)
+    {
+        run();
+        return Task.CompletedTask;
+    }
+}
