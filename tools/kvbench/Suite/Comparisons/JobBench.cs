@@ -78,16 +78,20 @@ internal sealed class JobBench(Workspace workspace, ComparedStores stores)
         if (valkey is null || !Directory.Exists(modules)) return "not measured without Valkey and npm";
         var servers = (await stores.ValkeyAsync()).Servers;
         var script = Path.Combine(workspace.Checkout.Root, "tools", "kvbench", "Suite", "Comparisons", "bullmq.js");
-        var command = new Command("node", script, _options.ValkeyPort, _workers,
-            _options.Seconds.ToString(CultureInfo.InvariantCulture)) { Variables = { ["NODE_PATH"] = modules } };
+        Run(seconds: 0);
         List<Throughput> rounds = [];
         for (var round = 0; round < _options.Rounds; round++)
         {
             var before = servers.CpuTime();
-            var figures =
-                Array.ConvertAll(command.Run().Split(' '), text => double.Parse(text, CultureInfo.InvariantCulture));
+            var figures = Array.ConvertAll(Run(_options.Seconds).Split(' '),
+                text => double.Parse(text, CultureInfo.InvariantCulture));
             rounds.Add(new(figures[0] / figures[1], (servers.CpuTime() - before).TotalMicroseconds / figures[0]));
         }
         return $"{Throughput.Median(rounds)}";
+
+        string Run(double seconds) => new Command("node", script, _options.ValkeyPort, _workers, seconds)
+        {
+            Variables = { ["NODE_PATH"] = modules },
+        }.Run();
     }
 }
