@@ -201,7 +201,7 @@ jepsen_dll=$root/jepsen/KvStore.Jepsen/bin/$configuration/net10.0/KvStore.Jepsen
 
 build_jepsen() {
   build_product
-  if stale "$jepsen_dll" "$root/src" "$root/jepsen/KvStore.Jepsen" "$root/jepsen/KvStore.Linearizability"; then build jepsen/KvStore.Jepsen; touch "$jepsen_dll"; fi
+  if stale "$jepsen_dll" "$root/src" "$root/tools/Shared" "$root/jepsen/KvStore.Jepsen" "$root/jepsen/KvStore.Linearizability"; then build jepsen/KvStore.Jepsen; touch "$jepsen_dll"; fi
 }
 
 simulation_dll=$root/tests/KvStore.Simulation/bin/$configuration/net10.0/KvStore.Simulation.dll
@@ -214,7 +214,7 @@ planted_metamorphic=$planted/tests/KvStore.Metamorphic/bin/Release/net10.0/KvSto
 # build_planted OUTPUT PROJECT: builds the project from a copy of the sources that contains the planted bugs.
 build_planted() {
   local tool=$root/tests/KvStore.Planting/bin/Release/net10.0/KvStore.Planting.dll
-  stale "$1" "$root/src" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
+  stale "$1" "$root/src" "$root/tools/Shared" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
   echo "Building $2 with planted bugs …" >&2
   # tools/test has built this tool with the solution.
   [ -n "${KV_RUN_DIRECTORY:-}" ] || build tests/KvStore.Planting

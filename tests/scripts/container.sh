@@ -15,7 +15,6 @@ if [ -z "${KVSTORE_IN_CONTAINER_TEST:-}" ]; then
   exec unshare --mount --net --propagation private bash "$0"
 fi
 unset KVSTORE_IN_CONTAINER_TEST KVSTORE_SERVER
-diagnose() { cat "$home/log"; }
 
 # The script reads the last stage of the Dockerfile, whose base image sets APP_UID.
 export APP_UID=1654
@@ -28,6 +27,7 @@ mapfile -t entry < <(instruction ENTRYPOINT | tr -d '[]"' | tr ',' '\n' | sed 's
 
 # The image consists of this machine's system directories and the results of COPY and RUN in the last stage.
 home=$(mktemp -d) image=$home/image
+diagnose() { cat "$home/log"; }
 trap 'kill -9 $(cat "$home/pid" 2>/dev/null) 2>/dev/null || true; cd /; umount -l "$image"; ip netns delete node; rm -rf "$home"' EXIT
 mkdir "$image"
 mount -t tmpfs -o mode=755 image "$image"

@@ -25,7 +25,7 @@ exits_with() {
 }
 
 # quietly COMMAND...: the command must succeed. Its output is left in $directory/log, and printed only if it fails.
-quietly() { "$@" >"${directory:?}/log" 2>&1 || { cat "$directory/log"; fail "failed: $*"; }; }
+quietly() { "$@" >"${directory:?}/log" 2>&1 || { sed '/^ok /d' "$directory/log"; fail "failed: $*"; }; }
 
 # within SECONDS COMMAND...: retries the command until it succeeds. The time limit only prevents a hang. The command runs
 # in this shell, so it can set variables. Only the output of the last failed attempt is printed.
