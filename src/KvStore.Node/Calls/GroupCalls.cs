@@ -91,12 +91,12 @@ internal sealed class GroupCalls : NodeWorker
     });
 
     /// <summary>Sends one of the <see cref="GroupQueries"/> to the group's leader. Thread-safe.</summary>
-    public void Query(GroupId group, RangeCheck check, MonotonicTime deadline,
+    public void Query(GroupId group, GroupQuery query, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
     {
         var call = new OutgoingCall(NextId(), group, command: null, deadline, CallRetry.UntilAnswered, completed)
         {
-            Check = check, LeaderWaitDeadline = _time.Now + _timeLimit, Hint = RemoteLeaderOf(group),
+            Query = query, LeaderWaitDeadline = _time.Now + _timeLimit, Hint = RemoteLeaderOf(group),
         };
         _calls.Add(call);
     });
@@ -104,12 +104,12 @@ internal sealed class GroupCalls : NodeWorker
     /// <summary>
     /// Sends a query that needs no leader to one node, and does not resend it if it is lost. Thread-safe.
     /// </summary>
-    public void QueryNode(NodeId node, RangeCheck check, MonotonicTime deadline,
+    public void QueryNode(NodeId node, GroupQuery query, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
     {
         var call = new OutgoingCall(NextId(), GroupId.Meta, command: null, deadline, CallRetry.WhenRefused, completed)
         {
-            Check = check, LeaderWaitDeadline = deadline, Hint = node, IsForOneNode = true,
+            Query = query, LeaderWaitDeadline = deadline, Hint = node, IsForOneNode = true,
         };
         _calls.Add(call);
     });
@@ -209,13 +209,13 @@ internal sealed class GroupCalls : NodeWorker
         (call.SentTo, call.LeaderWhenSent, call.SeemedLost) = (target, KnownLeaderOf(call.Group), false);
         call.MayBeProposed = call.Command is not null;
         if (target == _self)
-            ServeHere(call.Group, call.Command, call.Check, call.Deadline,
+            ServeHere(call.Group, call.Command, call.Query, call.Deadline,
                 (index, result, error) => _inbox.Post(() => Answered(call, index, result, error)));
         else
             _frames.To(target).Calls.Add(
                 new GroupCall
                 {
-                    CallId = call.Id, GroupId = call.Group.Value, Command = call.Command, Check = call.Check,
+                    CallId = call.Id, GroupId = call.Group.Value, Command = call.Command, Query = call.Query,
                     TimeoutMs = Milliseconds(call.Deadline - now),
                 });
     }
@@ -284,7 +284,7 @@ internal sealed class GroupCalls : NodeWorker
 
     private void Serve(NodeId from, GroupCall call)
     {
-        if (call is { Check: null, Command: null or { CommandCase: GroupCommand.CommandOneofCase.None } })
+        if (call is { Query: null, Command: null or { CommandCase: GroupCommand.CommandOneofCase.None } })
         {
             _frames.To(from).Replies.Add(
                 CallCodec.Reply(call.CallId, LogIndex.None, default,
@@ -293,20 +293,20 @@ internal sealed class GroupCalls : NodeWorker
             return;
         }
         var deadline = _time.Now + TimeSpan.FromMilliseconds(call.TimeoutMs);
-        ServeHere(new GroupId(call.GroupId), call.Command, call.Check, deadline,
+        ServeHere(new GroupId(call.GroupId), call.Command, call.Query, deadline,
             (index, result, error) =>
                 _inbox.Post(() => _frames.To(from).Replies.Add(CallCodec.Reply(call.CallId, index, result, error))));
     }
 
-    private void ServeHere(GroupId group, GroupCommand? command, RangeCheck? check, MonotonicTime deadline,
+    private void ServeHere(GroupId group, GroupCommand? command, GroupQuery? query, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed)
     {
-        if (check is null) ProposeHere(group, command!, deadline, completed);
-        else if (!check.HasCopiesOfEntry) _queries!.Serve(check, Answer);
+        if (query is null) ProposeHere(group, command!, deadline, completed);
+        else if (!query.HasCopiesOfEntry) _queries!.Serve(query, Answer);
         else if (_view().Find(group) is not { } replica) Answer(default, NoReplica(group));
         else
             replica.Loop.Post(
-                LoopInput.CountCopies(replica, new ReplicationCountRequest(new LogIndex(check.CopiesOfEntry), Answer)));
+                LoopInput.CountCopies(replica, new ReplicationCountRequest(new LogIndex(query.CopiesOfEntry), Answer)));
 
         void Answer(CommandResult result, NodeError? error) => completed(LogIndex.None, result, error);
     }

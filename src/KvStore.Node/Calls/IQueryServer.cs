@@ -7,5 +7,5 @@ namespace KvStore.Node.Calls;
 internal interface IQueryServer
 {
     /// <summary>Calls <paramref name="completed"/> once, on any thread, with the result or with an error.</summary>
-    void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed);
+    void Serve(GroupQuery query, Action<CommandResult, NodeError?> completed);
 }

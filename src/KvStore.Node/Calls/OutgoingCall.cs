@@ -11,9 +11,9 @@ internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? comman
 {
     public ulong Id { get; } = id;
     public GroupId Group { get; } = group;
-    /// <summary>Null if the call has a <see cref="Check"/> instead.</summary>
+    /// <summary>Null if the call has a <see cref="Query"/> instead.</summary>
     public GroupCommand? Command { get; } = command;
-    public RangeCheck? Check { get; init; }
+    public GroupQuery? Query { get; init; }
     /// <summary>Whether only the node in the first <see cref="Hint"/> can answer, instead of any leader.</summary>
     public bool IsForOneNode { get; init; }
     public MonotonicTime Deadline { get; } = deadline;

@@ -16,7 +16,7 @@ internal static class RemovedGroupAnswers
     /// <summary>Returns null for a call that fails instead, so that its caller consults the new map.</summary>
     public static CommandResult? To(OutgoingCall call) => call.Command?.CommandCase switch
     {
-        null => call.Check!.HasRangesOfGroup ? Done : null,
+        null => call.Query!.HasRangesOfGroup ? Done : null,
         // The flag means that all keys are gone.
         Case.EndLeases => Done with { Flag = true },
         Case.RegisterLeaseUser or Case.RevokeLease => new CommandResult(CommandStatus.LeaseNotFound, default),

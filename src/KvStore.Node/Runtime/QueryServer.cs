@@ -15,6 +15,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
+using Kind = KvStore.Node.Peer.GroupQuery.KindOneofCase;
 
 namespace KvStore.Node.Runtime;
 
@@ -27,13 +28,13 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
 
     public required PreviewServer Previews { private get; init; }
 
-    public void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed)
+    public void Serve(GroupQuery query, Action<CommandResult, NodeError?> completed)
     {
         if (query.Preview is { Linearizable: false } preview) Previews.Serve(preview, completed);
         else _ = ServeAsync(query, completed);
     }
 
-    private async Task ServeAsync(RangeCheck query, Action<CommandResult, NodeError?> completed)
+    private async Task ServeAsync(GroupQuery query, Action<CommandResult, NodeError?> completed)
     {
         CommandResult result;
         try
@@ -48,18 +49,18 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         completed(result, null);
     }
 
-    private ValueTask<CommandResult> AnswerAsync(RangeCheck query) => query switch
+    private ValueTask<CommandResult> AnswerAsync(GroupQuery query) => query.KindCase switch
     {
-        { HasStatisticsOfGroup: true } => ValueTask.FromResult(reports.Answer(new GroupId(query.StatisticsOfGroup))),
-        { HasAwaitedMapRevision: true } => keyspaces.ConfirmMapAsync(query.AwaitedMapRevision),
-        { IndexStep: { } step } => IndexSteps.ServeAsync(step),
-        { Preview: { } preview } => Previews.ServeLinearizableAsync(preview),
-        { MapRevisionOfLeader: true } => ReadMapRevisionAsync(),
-        { HasInheritedHoldsOfGroup: true } => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
+        Kind.StatisticsOfGroup => ValueTask.FromResult(reports.Answer(new GroupId(query.StatisticsOfGroup))),
+        Kind.AwaitedMapRevision => keyspaces.ConfirmMapAsync(query.AwaitedMapRevision),
+        Kind.IndexStep => IndexSteps.ServeAsync(query.IndexStep),
+        Kind.Preview => Previews.ServeLinearizableAsync(query.Preview),
+        Kind.MapRevisionOfLeader => ReadMapRevisionAsync(),
+        Kind.InheritedHoldsOfGroup => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
             ReadConsistency.Linearizable, static (machine, _) => ListInheritedHolds(machine), CancellationToken.None),
-        { HasRangesOfGroup: true } => ListRangesAsync(new GroupId(query.RangesOfGroup)),
-        { KeyRead: { } read } => keyReads.ServeAsync(read),
-        { GroupRevisions: { } read } => keyReads.ServeAsync(read),
+        Kind.RangesOfGroup => ListRangesAsync(new GroupId(query.RangesOfGroup)),
+        Kind.KeyRead => keyReads.ServeAsync(query.KeyRead),
+        Kind.GroupRevisions => keyReads.ServeAsync(query.GroupRevisions),
         _ => CheckRangeAsync(query),
     };
 
@@ -84,7 +85,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         };
     }
 
-    private ValueTask<CommandResult> CheckRangeAsync(RangeCheck check)
+    private ValueTask<CommandResult> CheckRangeAsync(GroupQuery check)
     {
         var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
         return reads.ReadHistoryAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
@@ -108,7 +109,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
             return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
         }, CancellationToken.None);
 
-    private static CommandResult Evaluate(OwnedRange owned, RangeCheck check)
+    private static CommandResult Evaluate(OwnedRange owned, GroupQuery check)
     {
         var (since, revision) = (new Revision(check.Since), owned.Store.Revision);
         var isUnchanged = check.HasSince && check.Intervals

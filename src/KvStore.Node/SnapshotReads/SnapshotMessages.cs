@@ -16,6 +16,6 @@ internal static class SnapshotMessages
         Start = UnsafeByteOperations.UnsafeWrap(keys.Start), End = UnsafeByteOperations.UnsafeWrap(keys.End),
     };
 
-    public static RangeCheck CheckOf(RangeSnapshotIntervals part) =>
+    public static GroupQuery CheckOf(RangeSnapshotIntervals part) =>
         new() { Route = RouteOf(part.Range), Intervals = { part.Intervals.Select(IntervalOf) } };
 }

@@ -131,14 +131,14 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");
 
-    /// <inheritdoc cref="GroupQueries.CheckRange"/>
+    /// <summary>Reads a range's revision, and checks whether the intervals are unchanged since another.</summary>
     public async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(RangeSnapshotIntervals part, Revision? since,
         MonotonicTime deadline)
     {
         var check = SnapshotMessages.CheckOf(part);
         if (since is { } revision) check.Since = revision.Value;
         var reply = await CallTasks.AskAsync(
-            completed => calls.For(part.Range.Group).CheckRange(part.Range.Group, check, deadline, completed));
+            completed => calls.For(part.Range.Group).Query(part.Range.Group, check, deadline, completed));
         return (reply.Revision, reply.Succeeded);
     }
 

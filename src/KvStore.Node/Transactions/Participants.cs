@@ -48,7 +48,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
             {
                 GroupId = step.Group.Value, Part = part, Linearizable = request.Protocol == CommitProtocol.Read,
             };
-            calls.Query(step.Group, new RangeCheck { Preview = preview }, batch.Deadline, Answered);
+            calls.Query(step.Group, new GroupQuery { Preview = preview }, batch.Deadline, Answered);
 
             void Answered(LogIndex index, CommandResult result, NodeError? error)
             {
@@ -74,11 +74,11 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
         {
             foreach (var (share, revision) in preview.Part.Shares.Zip(preview.Result.Revisions))
             {
-                var check = new RangeCheck { Route = share.Route, Since = revision };
+                var check = new GroupQuery { Route = share.Route, Since = revision };
                 foreach (var use in AccessedKeys.AllOf(Transaction.Parser.ParseFrom(share.Transaction)))
                     check.Intervals.Add(SnapshotMessages.IntervalOf(use.Bounds));
                 left++;
-                calls.CheckRange(group, check, deadline, (_, result, error) =>
+                calls.Query(group, check, deadline, (_, result, error) =>
                 {
                     (areUnchanged, hasFailed) = (areUnchanged && result.Succeeded, hasFailed || error is not null);
                     if (--left == 0) completed(hasFailed ? null : areUnchanged);

@@ -17,7 +17,7 @@ internal static class IndexSteps
         MonotonicTime deadline)
     {
         var result = await CallTasks.AskAsync(
-            completed => calls.Query(group, new RangeCheck { IndexStep = step }, deadline, completed));
+            completed => calls.Query(group, new GroupQuery { IndexStep = step }, deadline, completed));
         var reply = IndexStepReply.Parser.ParseFrom(result.Response);
         return new IndexStepResult(reply.Records, reply.NextKey.IsEmpty ? null : reply.NextKey, reply.Failure);
     }
