@@ -94,7 +94,7 @@ internal sealed class NodeRuntime
             Memory = Memory,
         };
         var room = new DiskSpaceGuard(services.FileSystem, options, WalWriter);
-        _background.AddTimer(room.Look);
+        _background.AddTimer(room.RetryWaiting);
         _receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
         {
             Replaced = group => services.RecordStoresOf(group).Replaced(), Memory = Memory, Loader = new(StartLoader),
@@ -147,7 +147,7 @@ internal sealed class NodeRuntime
             IndexSteps = new IndexStepServer(Reads, Writes, options.LeaderTimeout, time),
         };
         var corrupt = new CorruptReplicaReplacer(directory, () => View, Calls, removal, logger);
-        _background.AddTimer(corrupt.Look);
+        _background.AddTimer(corrupt.RepairReplicas);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroupCounter(() => View);
@@ -155,7 +155,7 @@ internal sealed class NodeRuntime
         var leaderServices = new LeaderServices(Calls, Balancer)
         {
             SweepTransactions = (replica, swept) => Transactions.Of(replica.Group).Sweep(replica, swept),
-            DriveHandOffs = _handOffLeaders.Look,
+            DriveHandOffs = _handOffLeaders.StartNextTask,
             CreateIndexedExpiry = replica => new IndexedExpiryTasks(replica, Reads, Writes, time),
             FoundersVersion = () => Membership.InitialMembersVersion, BuildIndexes = indexBuilder.StartBuilds,
         };
@@ -302,7 +302,7 @@ internal sealed class NodeRuntime
         _addressPublisher.Compare(map);
         HandOffWaits.Wake();
         foreach (var handOff in map.HandOffs)
-            if (View.Find(handOff.SourceGroup) is { } source) _handOffLeaders.Look(source);
+            if (View.Find(handOff.SourceGroup) is { } source) _handOffLeaders.StartNextTask(source);
     }
 
     /// <summary>

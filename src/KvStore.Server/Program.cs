@@ -82,7 +82,7 @@ started.SetResult();
 using var look = new PeriodicTimer(TimeSpan.FromSeconds(2));
 var ended = Task.WhenAny(stop.Task, server.Ended);
 while (await Task.WhenAny(ended, look.WaitForNextTickAsync().AsTask()) != ended)
-    if (settings.Look(logger)) server.Change(settings.Options);
+    if (settings.ReloadIfChanged(logger)) server.Change(settings.Options);
 if (server.Ended.IsCompletedSuccessfully && await server.Ended is { } failure)
 {
     crashes.Write(failure);

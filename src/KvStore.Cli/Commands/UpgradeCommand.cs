@@ -23,7 +23,7 @@ internal static class UpgradeCommand
         var command = CommandBuilder.New("upgrade", Does, "kvctl cluster upgrade --dry-run");
         command.Add(dryRun);
         return builder.Runs(command, (parsed, context, token) =>
-            parsed.GetValue(dryRun) ? LookAsync(context, token) : RunAsync(context, token));
+            parsed.GetValue(dryRun) ? DryRunAsync(context, token) : RunAsync(context, token));
     }
 
     private static async Task<ExitCode> RunAsync(CommandContext context, CancellationToken cancellationToken)
@@ -39,7 +39,7 @@ internal static class UpgradeCommand
         return ExitCode.Ok;
     }
 
-    private static async Task<ExitCode> LookAsync(CommandContext context, CancellationToken cancellationToken)
+    private static async Task<ExitCode> DryRunAsync(CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
         var map = await client.Cluster.MapAsync(cancellationToken);

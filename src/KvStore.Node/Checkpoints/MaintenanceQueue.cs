@@ -19,7 +19,7 @@ internal sealed class MaintenanceQueue
     /// after a checkpoint, and normally writes trigger checkpoints. This timer covers stores that receive no writes,
     /// for example because the disk was full.
     /// </summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// After a job has run for this long, the jobs of other replicas may start. Their checkpoints must not wait longer,
@@ -49,7 +49,7 @@ internal sealed class MaintenanceQueue
     /// once could fill the disk.
     /// </summary>
     private ReplicaApplier? _emptying;
-    private MonotonicTime _nextLook;
+    private MonotonicTime _nextPoll;
 
     /// <param name="background">The background worker, which must not have started yet.</param>
     /// <param name="appliers">Returns the appliers of all replicas on the node.</param>
@@ -120,7 +120,7 @@ internal sealed class MaintenanceQueue
     /// <summary>Runs at the end of every iteration of the worker, after the work that changes the queue.</summary>
     private MonotonicTime? Tick(MonotonicTime now)
     {
-        if (now >= _nextLook) Look(now);
+        if (now >= _nextPoll) EnqueueDueCheckpoints(now);
         if (_exclusive is var (job, began) && (!_running.Contains(job.Applier) || now >= began + ExclusiveTime))
         {
             _exclusive = null;
@@ -128,12 +128,12 @@ internal sealed class MaintenanceQueue
         }
         if (_exclusive is null) StartNext(now);
         var overdueAt = _exclusive?.Began + ExclusiveTime;
-        return _waiting.Count > 0 && overdueAt < _nextLook ? overdueAt : _nextLook;
+        return _waiting.Count > 0 && overdueAt < _nextPoll ? overdueAt : _nextPoll;
     }
 
-    private void Look(MonotonicTime now)
+    private void EnqueueDueCheckpoints(MonotonicTime now)
     {
-        _nextLook = now + LookInterval;
+        _nextPoll = now + PollInterval;
         foreach (var applier in _appliers())
             if (applier.Replica.StoppedReason is null
                 && (_refused.Contains(applier) || applier.Store.HasRebuiltPages || NeedsSweep(applier)))

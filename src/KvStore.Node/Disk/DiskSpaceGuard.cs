@@ -9,7 +9,7 @@ namespace KvStore.Node.Disk;
 /// </summary>
 internal sealed class DiskSpaceGuard(IFileSystem fileSystem, NodeOptions options, WalWriter wal)
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Queue<Action> _waiting = new();
 
@@ -36,10 +36,10 @@ internal sealed class DiskSpaceGuard(IFileSystem fileSystem, NodeOptions options
         CreateWhatFits();
     }
 
-    public MonotonicTime? Look(MonotonicTime now)
+    public MonotonicTime? RetryWaiting(MonotonicTime now)
     {
         CreateWhatFits();
-        return _waiting.Count == 0 ? null : now + LookInterval;
+        return _waiting.Count == 0 ? null : now + PollInterval;
     }
 
     private void CreateWhatFits()

@@ -33,7 +33,7 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
     public CopyProgress? ProgressOf(ulong id) => _running.Values.FirstOrDefault(driver => driver?.Id == id)?.Progress;
 
     /// <summary>Starts the replica's next hand-off task, if there is one. The call is cheap if there is none.</summary>
-    public void Look(GroupReplica replica)
+    public void StartNextTask(GroupReplica replica)
     {
         if (!replica.View.IsLeader || _running.ContainsKey(replica.Group) || FindWork(replica) is null
             || !_running.TryAdd(replica.Group, null)) return;
@@ -68,7 +68,7 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
             while (FindWork(replica) is { } work)
                 if (!await TryRunAsync(replica, work)) await services.Worker.DelayAsync(ResumeAfter);
             _running.TryRemove(replica.Group, out _);
-            Look(replica);
+            StartNextTask(replica);
         }
         catch (Exception e)
         {

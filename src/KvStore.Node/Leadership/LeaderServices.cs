@@ -11,7 +11,7 @@ internal sealed record LeaderServices(GroupCalls Calls, Balancer Balancer)
     /// <inheritdoc cref="Transactions.GroupTransactions.Sweep"/>
     public required Action<GroupReplica, Action> SweepTransactions { get; init; }
 
-    /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>
+    /// <inheritdoc cref="HandOffs.HandOffScheduler.StartNextTask"/>
     public required Action<GroupReplica> DriveHandOffs { get; init; }
 
     /// <inheritdoc cref="Indexes.IndexBuilder.StartBuilds"/>

@@ -25,7 +25,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     /// How often the leader checks for pending range splits, moves and merges. The interval matters only after a leader
     /// change, because a new cluster map triggers a check at once.
     /// </summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly GroupReplica _replica;
     private readonly RaftNode _raft;
@@ -45,7 +45,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     private readonly ReconciliationTasks _reconciliation;
     private readonly TransactionTasks _transactions;
     private readonly KeyspaceTasks _keyspaces;
-    private MonotonicTime _nextLook;
+    private MonotonicTime _nextPoll;
     private bool _ranAsLeader;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
@@ -73,8 +73,8 @@ internal sealed class LeaderTasks : ILeaderTasks
         var isLeader = _raft.Role == RaftRole.Leader;
         if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
         _ranAsLeader = isLeader;
-        if (now < _nextLook) return;
-        _nextLook = now + LookInterval;
+        if (now < _nextPoll) return;
+        _nextPoll = now + PollInterval;
         _driveHandOffs(_replica);
         if (_replica.Group == GroupId.Meta) _buildIndexes();
         if (_replica.Machine is { Owned: var owned } && _replica.Load.TrySample(owned, now))

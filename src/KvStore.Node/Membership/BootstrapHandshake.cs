@@ -60,7 +60,7 @@ internal sealed class BootstrapHandshake
     {
         _silent.UnionWith(others);
         _found = found;
-        Look();
+        FinishIfAllAnswered();
     }
 
     /// <summary>Stops greeting. Call it on the background worker.</summary>
@@ -85,11 +85,11 @@ internal sealed class BootstrapHandshake
         else _background.Post(() =>
         {
             _lowestVersion = Math.Clamp(frame.ClusterVersion, ClusterVersions.First, _lowestVersion);
-            if (_silent.Remove(from)) Look();
+            if (_silent.Remove(from)) FinishIfAllAnswered();
         });
     }
 
-    private void Look()
+    private void FinishIfAllAnswered()
     {
         if (_silent.Count > 0)
         {

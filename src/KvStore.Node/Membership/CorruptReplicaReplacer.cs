@@ -27,7 +27,7 @@ internal sealed class CorruptReplicaReplacer(
     /// <returns>
     /// The time of the next check, or null while the cluster version does not allow membership changes.
     /// </returns>
-    public MonotonicTime? Look(MonotonicTime now)
+    public MonotonicTime? RepairReplicas(MonotonicTime now)
     {
         var known = view();
         if (known.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return null;

@@ -84,7 +84,7 @@ internal sealed class SnapshotReceiver
     {
         (_background, _transport, _time, _maintenance, _beginInstall, _room, _logger) = (background, transport, time,
             maintenance, beginInstall, room, logger);
-        background.AddTimer(Look);
+        background.AddTimer(DropAbandonedStreams);
     }
 
     public void Take(SnapshotChunk chunk, ReplicaApplier applier, NodeId from)
@@ -320,7 +320,7 @@ internal sealed class SnapshotReceiver
         _transport.Send(to, frame);
     }
 
-    private MonotonicTime? Look(MonotonicTime now)
+    private MonotonicTime? DropAbandonedStreams(MonotonicTime now)
     {
         foreach (var (stream, replica) in _streams.Values.ToArray())
             if (!stream.IsInstalling && now - stream.LastChunkAt >= AbandonAfter) Drop(stream, replica);

@@ -73,7 +73,7 @@ internal sealed class SnapshotSender
         (_background, _transport, _time, _admission, _random, _logger) =
             (background, transport, time, admission, random, logger);
         _roundTrips = roundTrips;
-        background.AddTimer(Look);
+        background.AddTimer(AdvanceStreams);
     }
 
     public required MemoryPressure Memory { get; init; }
@@ -245,7 +245,7 @@ internal sealed class SnapshotSender
         }
     }
 
-    private MonotonicTime? Look(MonotonicTime now)
+    private MonotonicTime? AdvanceStreams(MonotonicTime now)
     {
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {

@@ -46,7 +46,7 @@ internal sealed class CredentialSource : IDisposable
         _lastProcessedState = texts.Digest();
         _current = Load(texts);
         WarnOfExpiry(_current);
-        _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
+        _timer = _time.CreateTimer(_ => PollFiles(), null, Interval, Interval);
     }
 
     /// <summary>Raised after <see cref="Current"/> has been replaced.</summary>
@@ -58,7 +58,7 @@ internal sealed class CredentialSource : IDisposable
     /// Polls the files. New content is loaded only when it is the same in two consecutive polls, because the files are
     /// not all replaced at the same instant.
     /// </summary>
-    internal void Look()
+    internal void PollFiles()
     {
         lock (_lock)
         {

@@ -37,7 +37,7 @@ internal sealed class LiveSettings
 
     /// <summary>Reloads the settings if the file has changed. It must not be called concurrently.</summary>
     /// <returns>Whether a setting has changed that takes effect without a restart.</returns>
-    public bool Look(ILogger logger)
+    public bool ReloadIfChanged(ILogger logger)
     {
         if (_file is null) return false;
         KvStoreServerOptions next;

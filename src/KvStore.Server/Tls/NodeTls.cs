@@ -159,8 +159,8 @@ internal sealed class NodeTls : IDisposable
             ? null : $"its certificate is for {named?.ToString() ?? "no KvStore identity"}, not for node {node}";
     }
 
-    /// <inheritdoc cref="CredentialSource.Look"/>
-    internal void Look() => _source.Look();
+    /// <inheritdoc cref="CredentialSource.PollFiles"/>
+    internal void PollFiles() => _source.PollFiles();
 
     public void Dispose()
     {

@@ -100,7 +100,7 @@ public sealed class ApplicationUserTests(UserCluster cluster) : IClassFixture<Us
                     (null, [trusted], own));
         // Run the client's periodic check of its credentials. The check must work although the application has disposed
         // the certificates that it passed in.
-        client.Credentials!.Look();
+        client.Credentials!.PollFiles();
         await client.PutAsync("loaded/k", "v");
         await Assert.ThrowsAsync<KvPermissionDeniedException>(async () => await client.GetAsync("other"));
 

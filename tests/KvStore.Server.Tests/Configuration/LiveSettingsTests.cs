@@ -14,17 +14,17 @@ public sealed class LiveSettingsTests : IDisposable
     public void Some_settings_follow_the_file_and_others_wait_for_the_next_start()
     {
         var settings = Started("""{ "LogLevels": "info", "DataGroups": 4 }""");
-        Assert.False(settings.Look(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
         Assert.False(settings.LogLevels.Allows("KvStore.Node.KvNode", LogLevel.Debug));
 
         File.WriteAllText(_file, """{ "LogLevels": "warn,KvStore.Node=debug", "DataGroups": 5 }""");
-        Assert.True(settings.Look(_log));
+        Assert.True(settings.ReloadIfChanged(_log));
         Assert.True(settings.LogLevels.Allows("KvStore.Node.KvNode", LogLevel.Debug));
         Assert.False(settings.LogLevels.Allows("KvStore.NodeLike", LogLevel.Information));
         Assert.Equal(
             ["The configuration file was reloaded. The change to DataGroups takes effect after a restart.",
                 "The configuration file was reloaded. LogLevels is now warn,KvStore.Node=debug."], _log);
-        Assert.False(settings.Look(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
     }
 
     [Fact]
@@ -32,8 +32,8 @@ public sealed class LiveSettingsTests : IDisposable
     {
         var settings = Started("""{ "SlowCallMilliseconds": "2s" }""");
         File.WriteAllText(_file, """{ "SlowCallMilliseconds": "soon" }""");
-        Assert.False(settings.Look(_log));
-        Assert.False(settings.Look(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
         Assert.Equal(2000, settings.Options.SlowCallMilliseconds);
         Assert.Contains("SlowCallMilliseconds", Assert.Single(_log), StringComparison.Ordinal);
     }
@@ -43,8 +43,8 @@ public sealed class LiveSettingsTests : IDisposable
     {
         var settings = Started("""{ "LogLevels": "warn" }""");
         File.WriteAllBytes(_file, [.. "{ \"Zone\": \""u8, 0xE9, .. "\" }"u8]);
-        Assert.False(settings.Look(_log));
-        Assert.False(settings.Look(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
+        Assert.False(settings.ReloadIfChanged(_log));
         Assert.Equal("warn", settings.Options.LogLevels);
         Assert.Contains("line 1 is not valid UTF-8", Assert.Single(_log), StringComparison.Ordinal);
     }

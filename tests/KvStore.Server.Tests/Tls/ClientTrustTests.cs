@@ -48,8 +48,8 @@ public sealed class ClientTrustTests : IAsyncLifetime
         Assert.True(await call.ResponseStream.MoveNext());
 
         await File.WriteAllTextAsync(_authority.File, alone);
-        _node.Server.Tls!.Look();
-        _node.Server.Tls.Look();
+        _node.Server.Tls!.PollFiles();
+        _node.Server.Tls.PollFiles();
         await Assert.ThrowsAsync<RpcException>(async () =>
         {
             while (await call.ResponseStream.MoveNext().WaitAsync(Patiently.Limit)) continue;

@@ -35,17 +35,17 @@ public sealed class CredentialTests : IDisposable
         var first = source.Current;
 
         _authority.Write("node-1.key", File.ReadAllText(TestAuthority.KeyOf(_authority.MakeNode(2))));
-        source.Look();
+        source.PollFiles();
         Assert.Empty(_log.Lines);
-        source.Look();
-        source.Look();
+        source.PollFiles();
+        source.PollFiles();
         Assert.Contains("is not the key of", Assert.Single(_log.Lines), StringComparison.Ordinal);
         Assert.Same(first, source.Current);
 
         _authority.MakeNode(1);
-        source.Look();
+        source.PollFiles();
         Assert.Same(first, source.Current);
-        source.Look();
+        source.PollFiles();
         Assert.NotSame(first, source.Current);
         Assert.StartsWith("New certificate: CN=node-1", _log.Lines[^1], StringComparison.Ordinal);
     }
@@ -64,8 +64,8 @@ public sealed class CredentialTests : IDisposable
         Lay("second");
         Directory.Delete(Path.Combine(home, "data"));
         Directory.CreateSymbolicLink(Path.Combine(home, "data"), "second");
-        source.Look();
-        source.Look();
+        source.PollFiles();
+        source.PollFiles();
         Assert.NotEqual(first.Certificate!.Thumbprint, source.Current.Certificate!.Thumbprint);
 
         void Lay(string name)
@@ -80,7 +80,7 @@ public sealed class CredentialTests : IDisposable
     public void A_certificate_near_its_end_is_warned_of()
     {
         using var source = Open(_authority.Make("short", null, ends: 120), null);
-        source.Look();
+        source.PollFiles();
         Assert.Contains("short.crt expires on ", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 

@@ -155,8 +155,8 @@ public sealed class PeerTlsTests : IDisposable
         b.SendUntilReceived(a);
 
         File.WriteAllText(_authority.File, alone);
-        tls.Look();
-        tls.Look();
+        tls.PollFiles();
+        tls.PollFiles();
         _log.Await("Refused a connection from 127.0.0.1: its certificate (CN=node-2) is not accepted");
         dials.Await("TLS: its certificate (CN=node-2) is not accepted");
     }

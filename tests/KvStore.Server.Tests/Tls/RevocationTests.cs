@@ -41,7 +41,7 @@ public sealed class RevocationTests(HttpCluster nodes) : IClassFixture<HttpClust
         await RefusedAsync<KvPreconditionFailedException>(Revocations.AddAsync(Read(stolen)), "node 2 still uses");
 
         Cluster.Authority.MakeNode(2);
-        for (var check = 0; check < 2; check++) Cluster.Servers[1].Tls!.Look();
+        for (var check = 0; check < 2; check++) Cluster.Servers[1].Tls!.PollFiles();
         await RevokeWhileConnectedAsync(stolen);
         // Adding a role needs both nodes, so it shows that they have reconnected after the revocation.
         await nodes.Sdk.Roles.AddAsync("afterwards");

@@ -23,12 +23,12 @@ public class ReplicaCheckTests
     [Fact]
     public void An_orderly_course_is_no_finding()
     {
-        _book.Look(_one, new Term(1), isLeader: true, default);
+        _book.RecordState(_one, new Term(1), isLeader: true, default);
         _book.Logged(_one, [Entry(1, 1), Entry(1, 2)]);
         _book.Logged(_other, [Entry(1, 1), Entry(1, 2)]);
         _book.Sent(_other,
             new SentMessage(MessageKind.AppendEntriesResponse, _one.Id, new Term(1), new LogIndex(2), Reject: false));
-        _book.Look(_one, new Term(1), isLeader: true, new LogIndex(2));
+        _book.RecordState(_one, new Term(1), isLeader: true, new LogIndex(2));
         _book.Applied(_one, new LogIndex(1), 5);
         _book.Applied(_other, new LogIndex(1), 5);
         _book.Started(_other, Start(new HardState(new Term(1), default), Entry(1, 1), Entry(1, 2)));
@@ -38,8 +38,8 @@ public class ReplicaCheckTests
     [Fact]
     public void Two_leaders_of_a_term() => Finds("one leader a term", () =>
     {
-        _book.Look(_one, new Term(3), isLeader: true, default);
-        _book.Look(_other, new Term(3), isLeader: true, default);
+        _book.RecordState(_one, new Term(3), isLeader: true, default);
+        _book.RecordState(_other, new Term(3), isLeader: true, default);
     });
 
     [Fact]
@@ -71,7 +71,7 @@ public class ReplicaCheckTests
     public void A_committed_entry_that_is_dropped() => Finds("committed prefix", () =>
     {
         _book.Logged(_one, [Entry(1, 1), Entry(1, 2)]);
-        _book.Look(_one, new Term(1), isLeader: false, new LogIndex(2));
+        _book.RecordState(_one, new Term(1), isLeader: false, new LogIndex(2));
         _book.Logged(_one, [Entry(1, 1)]);
     });
 
@@ -80,16 +80,16 @@ public class ReplicaCheckTests
     {
         _book.Logged(_one, [Entry(1, 1)]);
         _book.Logged(_other, [Entry(2, 1)]);
-        _book.Look(_one, new Term(1), isLeader: false, new LogIndex(1));
-        _book.Look(_other, new Term(2), isLeader: false, new LogIndex(1));
+        _book.RecordState(_one, new Term(1), isLeader: false, new LogIndex(1));
+        _book.RecordState(_other, new Term(2), isLeader: false, new LogIndex(1));
     });
 
     [Fact]
     public void A_leader_without_what_was_committed() => Finds("leader completeness", () =>
     {
         _book.Logged(_one, [Entry(1, 1)]);
-        _book.Look(_one, new Term(1), isLeader: false, new LogIndex(1));
-        _book.Look(_other, new Term(2), isLeader: true, default);
+        _book.RecordState(_one, new Term(1), isLeader: false, new LogIndex(1));
+        _book.RecordState(_other, new Term(2), isLeader: true, default);
     });
 
     [Fact]
@@ -110,7 +110,7 @@ public class ReplicaCheckTests
 
     [Fact]
     public void A_leader_beside_a_lease() =>
-        Finds("leader lease", () => _book.Look(_other, new Term(2), isLeader: true, default));
+        Finds("leader lease", () => _book.RecordState(_other, new Term(2), isLeader: true, default));
 
     private void Finds(string check, Action course)
     {

@@ -58,7 +58,7 @@ internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
     }
 
     /// <summary>Records the state that the replica currently publishes.</summary>
-    public void Look(ObservedReplica replica, Term term, bool isLeader, LogIndex commit)
+    public void RecordState(ObservedReplica replica, Term term, bool isLeader, LogIndex commit)
     {
         var isNew = isLeader && (!replica.IsLeader || term != replica.Term);
         (replica.Term, replica.IsLeader) = (term, isLeader);

@@ -39,7 +39,7 @@ internal sealed class ReplicaWatch
         foreach (var (replica, live) in _onNode[(int)node.Id.Value])
         {
             var view = live.View;
-            _book.Look(replica, view.Term, view.IsLeader, live.Commit);
+            _book.RecordState(replica, view.Term, view.IsLeader, live.Commit);
             IterationEnded?.Invoke(live);
         }
     }

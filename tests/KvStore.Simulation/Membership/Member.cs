@@ -147,7 +147,7 @@ internal sealed class Member
             var ready = _raft.TakeReady();
             if (ready.InstalledSnapshot is { } installed) _observed.Reset(installed.Index, installed.Term);
             if (ready.Entries.Count > 0) _run.Book.Logged(_observed, ready.Entries);
-            Look();
+            RecordState();
             foreach (var message in ready.Messages) Send(message);
             if (ready.HardState is not null || ready.Entries.Count > 0 || ready.InstalledSnapshot is not null
                 || ready.MessagesAfterSync.Count > 0)
@@ -157,11 +157,11 @@ internal sealed class Member
             foreach (var follower in ready.SnapshotsToSend) _run.SendSnapshot(this, follower);
             if (ready.Committed.Count > 0) _raft.Applied(LogIndex.Min(Applied, _raft.Commit), Now);
         }
-        Look();
+        RecordState();
         StartDisk();
     }
 
-    private void Look()
+    private void RecordState()
     {
         var (role, term, commit, configuration) = (Raft.Role, Raft.Term, Raft.Commit, Raft.Configuration);
         if (_seen != (role, term, configuration))
@@ -169,7 +169,7 @@ internal sealed class Member
                 () => $"replica {Id}: {role} in term {term}, log {Raft.FirstIndex} to {Raft.LastIndex}, commit "
                     + $"{commit}, {configuration}");
         _seen = (role, term, configuration);
-        _run.Book.Look(_observed, term, role == RaftRole.Leader, commit);
+        _run.Book.RecordState(_observed, term, role == RaftRole.Leader, commit);
     }
 
     private void Send(RaftMessage message)
@@ -259,7 +259,7 @@ internal sealed class Member
         {
             if (ready.Entries.Count > 0) Raft.Persisted(ready.Entries[^1].Index, ready.Entries[^1].Term, Now);
             if (ready.HardState is { } state) Raft.HardStatePersisted(state);
-            Look();
+            RecordState();
             foreach (var message in ready.MessagesAfterSync) Send(message);
         }
     }

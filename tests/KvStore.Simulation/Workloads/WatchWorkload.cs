@@ -24,7 +24,7 @@ internal sealed class WatchWorkload : IWorkload
     private readonly WatchCheck _check;
     private readonly BurstWrites _writes = new(Prefixes, Keys);
     private readonly List<WatchLeg> _current = [];
-    private bool _isLooking;
+    private bool _isRecording;
 
     public WatchWorkload(SimulationRun run, string name)
     {
@@ -45,7 +45,7 @@ internal sealed class WatchWorkload : IWorkload
 
     public async Task RunAsync(SimulatedClient client)
     {
-        if (!_isLooking) Look();
+        if (!_isRecording) RecordLogPeriodically();
         var writes = _run.CrossesGroups ? new BlindWrites(Prefixes, Keys).RunAsync(client) : _writes.RunAsync(client);
         await Task.WhenAll(writes, WatchAsync(client));
     }
@@ -78,9 +78,9 @@ internal sealed class WatchWorkload : IWorkload
         _run.Count("changes of leaders", _run.Leaderships);
     }
 
-    private async void Look()
+    private async void RecordLogPeriodically()
     {
-        _isLooking = true;
+        _isRecording = true;
         while (!_run.IsOver && !_run.IsHalted)
         {
             _log.Record();

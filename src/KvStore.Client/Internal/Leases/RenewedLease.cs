@@ -32,7 +32,7 @@ internal sealed class RenewedLease : ILeaseHandle
         (_leases, _keeper, _time, Id, TimeToLive, _confirmedSince) = (leases, keeper, time, id, timeToLive,
             confirmedSince);
         _lostToken = _lost.Token;
-        _timer = time.CreateTimer(static lease => ((RenewedLease)lease!).Look(), this, Timeout.InfiniteTimeSpan,
+        _timer = time.CreateTimer(static lease => ((RenewedLease)lease!).EndIfExpired(), this, Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan);
         SetTimer();
         keeper.Add(this);
@@ -146,7 +146,7 @@ internal sealed class RenewedLease : ILeaseHandle
     private TimeSpan NextExpiryCheckIn => SafeFor is var left && left < ExpiryCheckDelayMax
         ? left : ExpiryCheckDelayMax;
 
-    private void Look()
+    private void EndIfExpired()
     {
         if (SafeFor == TimeSpan.Zero) End();
         else SetTimer();

@@ -108,8 +108,8 @@ internal sealed class AgeingCluster : IAsyncDisposable
         // same content.
         for (var check = 0; check < 2; check++)
         {
-            foreach (var server in _servers) server.Tls!.Look();
-            foreach (var client in _clients) client.Credentials!.Look();
+            foreach (var server in _servers) server.Tls!.PollFiles();
+            foreach (var client in _clients) client.Credentials!.PollFiles();
         }
     }
 }
