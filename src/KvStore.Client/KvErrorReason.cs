@@ -1,3 +1,15 @@
+// The node compiles this file too, because it references neither the SDK nor the public protocol.
+#if KVSTORE_NODE
+namespace KvStore.Node;
+
+/// <summary>Distinguishes causes that share an error code. The numbers are those of kvstore.v1 ErrorReason.</summary>
+public enum NodeErrorReason
+{
+    /// <summary>The error comes from a node of release 0.3.0 or earlier, which reports no reasons.</summary>
+    Unspecified = 0,
+    /// <summary>The error has no cause more specific than its code.</summary>
+    Other = 1,
+#else
 namespace KvStore.Client;
 
 /// <summary>
@@ -8,6 +20,7 @@ public enum KvErrorReason
 {
     /// <summary>No more specific cause is known.</summary>
     None = 0,
+#endif
     /// <summary>A node's disk is nearly full, so the node refuses writes.</summary>
     DiskFull = 2,
     /// <summary>The group's leases and their keys have reached LeaseMebibytesMax.</summary>
