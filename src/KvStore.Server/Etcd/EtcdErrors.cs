@@ -15,35 +15,34 @@ internal static class EtcdErrors
     private const string Prefix = "etcdserver: ";
 
     public static RpcException Translate(NodeError error, RequestContext context) =>
-        TranslateStatus(Errors.ToRpc(error), context);
+        Translate(error, Errors.ToRpc(error), context);
 
     /// <summary>Returns the same exception if it is an etcd error already, and null if it is no call's error.</summary>
     public static RpcException? Translate(Exception failure, RequestContext context) => failure switch
     {
         NodeException own => Translate(own.Error, context),
-        RpcException error => TranslateStatus(error, context),
-        _ => null,
+        // A node that serves a relayed call has translated its error already. Released nodes mark this only by the
+        // prefix, and a second translation would undo their use of Replace.
+        RpcException error when error.Status.Detail.StartsWith(Prefix, StringComparison.Ordinal) => error,
+        RpcException error when Errors.Of(error) is { } native => Translate(native, error, context),
+        RpcException { StatusCode: StatusCode.DeadlineExceeded } => EtcdError.DeadlineExceeded.ToException(),
+        _ => failure as RpcException,
     };
 
     /// <summary>Returns a chosen etcd error that keeps the native one in its trailer.</summary>
     public static RpcException Replace(NodeError error, EtcdError chosen) =>
         new(chosen.Status, Errors.TrailersOf(error));
 
-    private static RpcException TranslateStatus(RpcException error, RequestContext context)
+    private static RpcException Translate(NodeError native, RpcException error, RequestContext context)
     {
-        if (error.Status.Detail.StartsWith(Prefix, StringComparison.Ordinal)) return error;
-        if (Errors.Of(error) is { } native)
-        {
-            // With this code, etcd clients repeat a read and resume a watch, until they reach the promoted standby.
-            var code = native.Reason == NodeErrorReason.Standby && context.Method.IsRetriedOnStandby
-                ? StatusCode.Unavailable : error.StatusCode;
-            return new RpcException(
-                Find(native, context)?.Status ?? new Status(code, Prefix + native.Message), error.Trailers);
-        }
-        return error.StatusCode == StatusCode.DeadlineExceeded ? EtcdError.DeadlineExceeded.ToException() : error;
+        // With this code, etcd clients repeat a read and resume a watch, until they reach the promoted standby.
+        var code = native.Reason == NodeErrorReason.Standby && context.Method.IsRetriedOnStandby
+            ? StatusCode.Unavailable : error.StatusCode;
+        return new(Find(native, context)?.Status ?? new Status(code, Prefix + native.Message), error.Trailers);
     }
 
-    private static EtcdError? Find(NodeError error, RequestContext context) =>
+    /// <summary>Returns null if etcd has no equivalent error.</summary>
+    public static EtcdError? Find(NodeError error, RequestContext context) =>
         (error.Code, error.Reason) switch
         {
             (_, NodeErrorReason.DuplicateKey) => EtcdError.DuplicateKey,

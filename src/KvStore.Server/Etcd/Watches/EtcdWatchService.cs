@@ -26,7 +26,7 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
             await new EtcdWatchStream(keyspace, requests, headers, access, responseStream, node.Watches.CountMax / 2)
                 .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
         }
-        catch (NodeException e) when (EtcdError.NoLeader.Matches(EtcdErrors.Translate(e.Error, context))
+        catch (NodeException e) when (EtcdErrors.Find(e.Error, context) == EtcdError.NoLeader
             && !leader.IsMissing(context))
         {
             // Report "leader changed", because Go's client closes its watches on "no leader" but resumes them on any
