@@ -1,7 +1,6 @@
 using FASTER.core;
 using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pages;
-using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine.Faster;
 
@@ -29,9 +28,6 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, F
     private const long DeferralFreeBytesMin = 4L << 30;
 
     private volatile Exception? _failure;
-    private volatile string? _readFailure;
-    private volatile CorruptFileException? _lastCorruption;
-    private volatile bool _isCorruptionFatal = true;
 
     /// <summary>
     /// The first write failure, or null if all writes succeeded. It is never cleared, because FASTER waits forever for
@@ -39,36 +35,13 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, F
     /// </summary>
     public Exception? Failure => _failure;
 
-    /// <summary>
-    /// Describes the first read failure and its position, or is null if all reads succeeded. It is never cleared.
-    /// FASTER receives zeros for a failed read, because it would otherwise wait forever for the page.
-    /// </summary>
-    public string? ReadFailure => _readFailure;
-
-    /// <summary>
-    /// The latest corruption that a read has found in a compressed file. FASTER has received zeros for that read, so a
-    /// lookup or a scan is incomplete if this property has changed while it ran.
-    /// </summary>
-    public CorruptFileException? LastCorruption => _lastCorruption;
-
-    /// <summary>
-    /// Whether such corruption also counts as a <see cref="ReadFailure"/>. It must be set during recovery and log
-    /// compaction, when FASTER would permanently drop the records that it receives as zeros.
-    /// </summary>
-    public bool IsCorruptionFatal { get => _isCorruptionFatal; set => _isCorruptionFatal = value; }
+    public FailedReads FailedReads { get; } = new();
 
     /// <summary>
     /// Called after each write with the log address and the memory pointer at which the write ends, before FASTER is
     /// notified and may reuse the page. An exception fails the write.
     /// </summary>
     public Action<long, IntPtr>? Written { get; set; }
-
-    /// <summary>Throws if <see cref="LastCorruption"/> has changed. Only the records of that frame are lost.</summary>
-    public void RequireNoCorruptionSince(CorruptFileException? known)
-    {
-        if (_lastCorruption is { } found && found != known)
-            throw new RecordCorruptException(found.Message, found) { IsConfined = true };
-    }
 
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context)
@@ -156,7 +129,7 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, F
                 if (!files.IsReclaimed(request.Segment))
                 {
                     if (attempt < ReadAttempts) continue;
-                    NoteFailedRead(e, request.At);
+                    FailedReads.Add(e, request.At, attempt);
                 }
 
                 // Return zeros, in which FASTER finds no record.
@@ -164,14 +137,6 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, F
                 return request.Length;
             }
         }
-    }
-
-    private void NoteFailedRead(Exception failure, long at)
-    {
-        if (failure is CorruptFileException corruption && !IsCorruptionFatal) _lastCorruption = corruption;
-        else
-            _readFailure ??=
-                $"{failure.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
     }
 
     private bool TryReadWithoutWaiting(ReadRequest request)

@@ -34,9 +34,9 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, Faster
     public ReclaimStep? Step(long until, IsLive isLive)
     {
         var fileEnd = (store.Log.BeginAddress / options.SegmentBytes + 1) * options.SegmentBytes;
-        var knownCorruption = device.LastCorruption;
+        var knownCorruption = device.FailedReads.LastCorruption;
         if (FindEnd(Math.Min(until, fileEnd), isLive) is not { } end) return null;
-        device.RequireNoCorruptionSince(knownCorruption);
+        device.FailedReads.RequireNoneSince(knownCorruption);
         var droppedBytes = Compact(end, isLive);
         // Move the log's start to the end of the step explicitly, because FASTER's compaction stops after the last
         // record, which may lie before the end of its page.
@@ -73,14 +73,14 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, Faster
     {
         var (visited, dropped, droppedBytes, copiedBytes, appendedBefore) = (0L, 0L, 0L, 0, appendedRecords());
         using var session = store.For(new FasterFunctions()).NewSession<FasterFunctions>();
-        device.IsCorruptionFatal = true;
+        device.FailedReads.IsCorruptionFatal = true;
         try
         {
             session.Compact(until, CompactionType.Lookup, new FasterFunctions.Liveness(Keeps));
         }
         finally
         {
-            device.IsCorruptionFatal = false;
+            device.FailedReads.IsCorruptionFatal = false;
         }
 
         requireUsable();

@@ -187,13 +187,13 @@ internal sealed class FasterRecordStore : IRecordStore
             onRecord(id, RecordHead.Of(StoredRecord.Parse(FasterFunctions.Bytes(ref records.GetValue()), id)));
         }
 
-        RequireRead();
+        _device.FailedReads.RequireNoneFatal();
         _files.CollectSkipped(next, tail, _skipped);
     }
 
     public void CompleteRecovery()
     {
-        (RecoveredState, _device.IsCorruptionFatal) = (null, false);
+        (RecoveredState, _device.FailedReads.IsCorruptionFatal) = (null, false);
         _index.CompleteRecovery();
     }
 
@@ -356,7 +356,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action? syncFiles, Action<Exception?> completed)
     {
-        if ((Failure ?? Unread) is { } failed)
+        if ((Failure ?? _device.FailedReads.Fatal) is { } failed)
         {
             completed(failed);
             return true;
@@ -423,21 +423,10 @@ internal sealed class FasterRecordStore : IRecordStore
 
     private Exception? Failure => _checkpointRunner.Failure;
 
-    private RecordCorruptException? Unread =>
-        _device.ReadFailure is { } failure ? new RecordCorruptException(failure) : null;
-
-    /// <summary>
-    /// Throws if a disk read has failed, because a record that seems to be missing may then only be unreadable.
-    /// </summary>
-    private void RequireRead()
-    {
-        if (Unread is { } failure) throw failure;
-    }
-
     private void RequireUsable()
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        RequireRead();
+        _device.FailedReads.RequireNoneFatal();
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);
@@ -446,15 +435,14 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         while (true)
         {
-            var (begin, knownCorruption) = (_store.Log.BeginAddress, _device.LastCorruption);
+            var (begin, knownCorruption) = (_store.Log.BeginAddress, _device.FailedReads.LastCorruption);
             var found = FasterLookups.Read(session, id, out address);
             record = found ?? [];
             if (found is not null) return true;
             // Repeat the lookup if the log's begin address has changed, because log compaction may then have moved the
             // record during the read.
             if (begin != _store.Log.BeginAddress) continue;
-            RequireRead();
-            _device.RequireNoCorruptionSince(knownCorruption);
+            _device.FailedReads.RequireNoneSince(knownCorruption);
             return false;
         }
     }

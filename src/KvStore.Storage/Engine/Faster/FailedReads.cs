@@ -1,0 +1,46 @@
+using KvStore.Storage.Scrubbing;
+
+namespace KvStore.Storage.Engine.Faster;
+
+/// <summary>
+/// The failed reads of a <see cref="FasterDevice"/>. FASTER receives zeros for them, because it would wait forever for
+/// a page after an error. A caller must therefore check here before it treats a record as missing. Thread-safe.
+/// </summary>
+internal sealed class FailedReads
+{
+    private volatile string? _fatal;
+    private volatile CorruptFileException? _lastCorruption;
+    private volatile bool _isCorruptionFatal = true;
+
+    /// <summary>The first failure that has made the store unusable, or null. It is never cleared.</summary>
+    public RecordCorruptException? Fatal => _fatal is { } failure ? new(failure) : null;
+
+    /// <summary>The latest corruption in a compressed file. Only the records of that frame are lost.</summary>
+    public CorruptFileException? LastCorruption => _lastCorruption;
+
+    /// <summary>
+    /// Whether such corruption is <see cref="Fatal"/>. It must be set during recovery and log compaction, when FASTER
+    /// would permanently drop the records that it receives as zeros.
+    /// </summary>
+    public bool IsCorruptionFatal { get => _isCorruptionFatal; set => _isCorruptionFatal = value; }
+
+    public void Add(Exception failure, long at, int attempts)
+    {
+        if (failure is CorruptFileException corruption && !IsCorruptionFatal) _lastCorruption = corruption;
+        else _fatal ??= $"{failure.Message}, at offset {at}, after {attempts} attempts; the replica must be rebuilt";
+    }
+
+    public void RequireNoneFatal()
+    {
+        if (Fatal is { } failure) throw failure;
+    }
+
+    /// <summary>Throws if a lookup or a scan may have missed records.</summary>
+    /// <param name="known">The value of <see cref="LastCorruption"/> before the lookup or scan began.</param>
+    public void RequireNoneSince(CorruptFileException? known)
+    {
+        RequireNoneFatal();
+        if (_lastCorruption is { } found && found != known)
+            throw new RecordCorruptException(found.Message, found) { IsConfined = true };
+    }
+}
