@@ -72,11 +72,11 @@ internal sealed class ClientApi : IDisposable
 
         var limits = new RequestLimits(options, node);
         var kv = new KvService(node, ranges, router, limits, calls, access.Gate, time);
-        var locks = new LockRequests(node, access.Claims, calls, time);
-        var renewals = new GroupRenewals(node, access.Claims, time);
+        var locks = new LockRequests(node.Locks, access.Claims, calls, time);
+        var renewals = new GroupRenewals(node.Groups, node.Writes, access.Claims, time);
         var cluster = new ClusterService(node, ranges, router, options, encryption, time);
         var timeouts = options.ToNodeOptions();
-        _watches = new WatchService(node, ranges, timeouts.WatchBookmarkInterval, access.ForWatches, router);
+        _watches = new WatchService(node.Watches, ranges, timeouts.WatchBookmarkInterval, access.ForWatches, router);
         var sessions = new SessionService(node, ranges, kv, limits, keyspaces, new SessionCounts(operations, calls),
             access.Gate, time);
         var reflection = new Reflection();
@@ -87,13 +87,13 @@ internal sealed class ClientApi : IDisposable
         Services.Add(NativeMethodTable.Election, new(locks, timeouts.WatchLeaderlessMax));
         Services.Add(NativeMethodTable.Lease, new(node, ranges, router, limits, access.Leases, renewals, time));
         Services.Add(NativeMethodTable.Backup, new(node, ranges, router, time));
-        Services.Add(NativeMethodTable.Standby, new(node, time));
+        Services.Add(NativeMethodTable.Standby, new(node.Standby, time));
         Services.Add(NativeMethodTable.Cluster, cluster);
         Services.Add(NativeMethodTable.Members, new(node, time));
         Services.Add(NativeMethodTable.Ranges, new(node, ranges, router, time));
         Services.Add(NativeMethodTable.Keyspaces, new(node, ranges, time));
         Services.Add(NativeMethodTable.Indexes, new(node, access.Gate, time));
-        Services.Add(NativeMethodTable.Migration, new(node, ranges, limits, time));
+        Services.Add(NativeMethodTable.Migration, new(node.Writes, ranges, limits, time));
         Services.Add(NativeMethodTable.Recovery, new(node, time));
         Services.Add(NativeMethodTable.Users, access.Users);
         Services.Add(NativeMethodTable.Reflection, reflection);

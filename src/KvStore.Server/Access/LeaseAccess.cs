@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using KvStore.Node;
+using KvStore.Node.Leases;
+using KvStore.Node.Reads;
 using KvStore.Protocol.V1;
 using KvStore.Server.Leases;
 using KvStore.Server.Requests;
@@ -15,7 +17,7 @@ namespace KvStore.Server.Access;
 /// revoking a lease deletes keys and releases locks. As in etcd, a user of an etcd keyspace may also use a lease if
 /// that user may write all of its keys. The same rule applies to a keyspace's lease that no user granted. Thread-safe.
 /// </summary>
-internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
+internal sealed class LeaseAccess(LeaseReads leases, GroupExistenceCheck groups, Router router, AccessGate gate)
 {
     /// <summary>The maximum number of cached lease owners, about 10 MiB. The cache is cleared at this limit.</summary>
     private const int KnownMax = 200_000;
@@ -145,7 +147,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         var response = router.ServeAsync(context, request, AtLeader, () => keyspace.Group, static group => group,
             async group => new LeaseTimeToLiveResponse
             {
-                KeysWritable = await node.Leases.FindAsync(group, new(lease), 0, context.CancellationToken,
+                KeysWritable = await leases.FindAsync(group, new(lease), 0, context.CancellationToken,
                     Writable(context, keyspace.Name)).ConfigureAwait(false) is { IsCovered: true },
             });
         return (await AskGroupAsync(response).ConfigureAwait(false)).KeysWritable;
@@ -184,14 +186,14 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     {
         if (keyspace is null && _users.TryGetValue(lease.Value, out var known)) return known;
         var owner = keyspace?.Group ?? lease.Owner;
-        if (!await node.Groups.ExistsAsync(owner, context.CancellationToken).ConfigureAwait(false)) return null;
+        if (!await groups.ExistsAsync(owner, context.CancellationToken).ConfigureAwait(false)) return null;
         var request = new LeaseTimeToLiveRequest
         {
             Lease = lease.Value, Group = owner.Value, Keyspace = keyspace?.Name ?? "",
         };
         var answer = await router.ServeAsync(context, request, AtLeader, () => owner, static group => group,
             async group =>
-                await node.Leases.FindAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false)
+                await leases.FindAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false)
                     is { } view && view.Keyspace == (keyspace?.Id ?? default)
                     ? new LeaseTimeToLiveResponse
                     {

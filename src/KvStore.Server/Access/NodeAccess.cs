@@ -35,7 +35,7 @@ internal sealed class NodeAccess : IDisposable
             new TokenAuthenticator(Gate, _issuerKeys, new IdentityRecorder(Gate, changes, wallClock), wallClock));
         var signIns = new PasswordAuthenticator(Gate, node.Users, passwords);
         Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), Running);
-        Leases = new LeaseAccess(node, router, Gate);
+        Leases = new LeaseAccess(node.Leases, node.Groups, router, Gate);
         Claims = new LockAccessRules(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, Callers, signIns);
         EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);

@@ -1,4 +1,4 @@
-using KvStore.Node;
+using KvStore.Node.Backups;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
@@ -8,7 +8,7 @@ using Stored = KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Backups;
 
 /// <summary>Implements kvstore.v1.Standby.</summary>
-internal sealed class StandbyService(KvNode node, ITimeSource time)
+internal sealed class StandbyService(StandbyOperations standby, ITimeSource time)
 {
     /// <summary>Converts a role, without the follower's position.</summary>
     public static ClusterRole Describe(Stored.ClusterRoleRecord role) => new()
@@ -30,7 +30,7 @@ internal sealed class StandbyService(KvNode node, ITimeSource time)
 
     public async Task<ClusterRole> GetRole(GetRoleRequest request, RequestContext context)
     {
-        var role = await node.Standby.ReadRoleAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        var role = await standby.ReadRoleAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new ClusterRole(Describe(role))
         {
             Position = role.Position, ConsistentBatch = role.ConsistentBatch,
@@ -54,7 +54,7 @@ internal sealed class StandbyService(KvNode node, ITimeSource time)
                 Load = next.Load is null ? null : new() { KeptKeyspaces = { next.Load.KeptKeyspaces } },
             },
         };
-        await node.Standby.SetRoleAsync(change, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        await standby.SetRoleAsync(change, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new SetRoleResponse();
     }
 
@@ -67,9 +67,9 @@ internal sealed class StandbyService(KvNode node, ITimeSource time)
             ModRevision = record.ModRevision,
         });
         if (request.LeaseTtlsMs.Count > 0)
-            await node.Standby.ReplicateLeasesAsync(request.Keyspace, request.Fence, request.Batch,
+            await standby.ReplicateLeasesAsync(request.Keyspace, request.Fence, request.Batch,
                 request.LeaseTtlsMs, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
-        await node.Standby.ReplicateAsync(RangeResolver.OrDefault(request.Keyspace), request.Fence, request.Batch,
+        await standby.ReplicateAsync(RangeResolver.OrDefault(request.Keyspace), request.Fence, request.Batch,
             records, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new ReplicateResponse();
     }

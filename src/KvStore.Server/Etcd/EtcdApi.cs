@@ -71,12 +71,12 @@ internal sealed class EtcdApi
             new(native, _keyspaces, _headers, new LeasedPutAuthorizer(_access.Leases), _options.ValueBytesMax));
         table.Add(EtcdMethodTable.Lease, new(native, _keyspaces, _revisions, _headers));
         table.Add(EtcdMethodTable.Watch,
-            new(_node, _keyspaces, _revisions, _headers, RequireLeader, _access.ForWatches, _stopping));
+            new(_node.Watches, _keyspaces, _revisions, _headers, RequireLeader, _access.ForWatches, _stopping));
         table.Add(EtcdMethodTable.Maintenance, new(_keyspaces, _headers,
             new EtcdStatus(_node, _keyspaces, _revisions, _headers, Relay, _alarms), _alarms,
             new EtcdHashes(_keyspaces, _headers, native), new EtcdLeadership(_node),
-            new EtcdSnapshots(_node, _keyspaces, _headers, native, gate, _access.EtcdAccounts),
-            new ManualAlarms(_node, gate, time)));
+            new EtcdSnapshots(_node.Reads, _keyspaces, _headers, native, gate, _access.EtcdAccounts),
+            new ManualAlarms(_node.Keyspaces, gate, time)));
         table.Add(EtcdMethodTable.Cluster,
             new(_keyspaces, _headers, _members, new MemberRemoval(_node, native, router)));
         table.Add(EtcdMethodTable.Auth, new(_keyspaces, _headers, gate, _access.EtcdAccounts, passwords));

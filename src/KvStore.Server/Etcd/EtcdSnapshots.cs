@@ -4,6 +4,7 @@ using KvStore.Etcd;
 using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Node.Reads;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
 using KvStore.Server.Pipeline;
@@ -15,7 +16,7 @@ using StoredRecord = KvStore.Storage.Engine.StoredRecord;
 namespace KvStore.Server.Etcd;
 
 /// <summary>Streams a keyspace from this node's replica as a snapshot file that etcd can restore.</summary>
-internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers,
+internal sealed class EtcdSnapshots(ReadPath reads, EtcdKeyspaces keyspaces, EtcdHeaders headers,
     NestedCalls native,
     AccessGate gate, EtcdAccounts accounts)
 {
@@ -56,7 +57,7 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
     {
         var cancellationToken = context.CancellationToken;
         var saved = await ReadAccountsAsync(keyspace, context).ConfigureAwait(false);
-        using var pinned = await node.Reads.PinHistoryAsync(keyspace.Route, cancellationToken).ConfigureAwait(false);
+        using var pinned = await reads.PinHistoryAsync(keyspace.Route, cancellationToken).ConfigureAwait(false);
         var leases = pinned.Leases.Select(lease => new StoredLease
         {
             Id = (long)lease.Id.Value, Ttl = Math.Max(1, (long)Math.Ceiling(lease.TimeToLive.TotalSeconds)),

@@ -13,10 +13,8 @@ namespace KvStore.Server.Etcd;
 /// Raises and disarms the NOSPACE alarms that clients ask for. They are stored in the cluster map, from which every
 /// node enforces them.
 /// </summary>
-internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource time)
+internal sealed class ManualAlarms(KeyspaceOperations keyspaces, AccessGate gate, ITimeSource time)
 {
-    private readonly KeyspaceOperations _keyspaces = node.Keyspaces;
-
     /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms for a Get request.</summary>
     public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
         RequestContext context)
@@ -42,7 +40,7 @@ internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource tim
         {
             KeyspaceId = keyspace.Range.Keyspace.Value, MemberId = request.MemberID, Raised = raises,
         };
-        await _keyspaces.SetAlarmAsync(alarm, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        await keyspaces.SetAlarmAsync(alarm, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return [AlarmOf(request.MemberID)];
     }
 

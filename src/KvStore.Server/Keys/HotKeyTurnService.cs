@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Protocol.V1;
@@ -14,8 +13,8 @@ namespace KvStore.Server.Keys;
 /// Implements Kv.TakeTurn, which grants one transaction the right to update a contended key next. The leader of the
 /// key's group serves the call. The right expires at the latest when the call ends.
 /// </summary>
-internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
-    CallRecorder calls, ITimeSource time)
+internal sealed class HotKeyTurnService(HotKeyScheduler turns, RangeResolver ranges, Router router,
+    RequestLimits limits, CallRecorder calls, ITimeSource time)
 {
     /// <summary>Heartbeats let a caller distinguish a long queue from an unresponsive node.</summary>
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
@@ -35,7 +34,7 @@ internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Route
     {
         var (cancellation, origin) = (context.CancellationToken, CallOrigins.Of(context));
         using var turn =
-            node.Turns.Take(range, request.Key, request.PendingKeys, CallTimeLimit.Deadline(context, time), origin);
+            turns.Take(range, request.Key, request.PendingKeys, CallTimeLimit.Deadline(context, time), origin);
         var recorded = calls.Begin("take_turn", origin, range, request.Key.Memory);
         HotKeyAccessGrant grant;
         try

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -11,8 +12,8 @@ namespace KvStore.Server.Keys;
 /// <summary>Implements Kv.ReserveKeys. The node that receives the call serves it, even if it leads no group.</summary>
 internal static class KeyReservations
 {
-    public static async Task<ReserveKeysResponse> ReserveAsync(KvNode node, RangeResolver ranges, CallRecorder calls,
-        ITimeSource time, ReserveKeysRequest request, RequestContext context)
+    public static async Task<ReserveKeysResponse> ReserveAsync(KeyLockOperations keyLocks, RangeResolver ranges,
+        CallRecorder calls, ITimeSource time, ReserveKeysRequest request, RequestContext context)
     {
         RecordedCall? recorded = null;
         try
@@ -23,10 +24,10 @@ internal static class KeyReservations
             recorded = calls.Begin(
                 new ServedCall("reserve_keys", CallOrigins.Of(context), range, time.Now) { MaySpanGroups = true },
                 first);
-            var reservation = await node.KeyLocks
+            var reservation = await keyLocks
                 .ReserveAsync(range.Keyspace, keys, CallTimeLimit.Deadline(context, time), recorded)
                 .ConfigureAwait(false);
-            if (context.CancellationToken.IsCancellationRequested) node.KeyLocks.Release(reservation);
+            if (context.CancellationToken.IsCancellationRequested) keyLocks.Release(reservation);
             return new ReserveKeysResponse
             {
                 Reservation = UnsafeByteOperations.UnsafeWrap(reservation.Token),

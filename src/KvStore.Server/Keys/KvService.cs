@@ -25,10 +25,10 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     CallRecorder calls, AccessGate gate, ITimeSource time)
 {
     private readonly ScanService _scans = new(node, ranges);
-    private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
+    private readonly SnapshotService _snapshots = new(node.Snapshots, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
-    private readonly HotKeyTurnService _turns = new(node, ranges, router, limits, calls, time);
-    private readonly SessionLimitRefresh _sessionLimits = new(node, time);
+    private readonly HotKeyTurnService _turns = new(node.Turns, ranges, router, limits, calls, time);
+    private readonly SessionLimitRefresh _sessionLimits = new(node.Writes, time);
     private readonly WriteCompletions _completions = new(calls);
     private readonly WriteProposals _proposals =
         new(node.Writes.Propose, router.Timers) { RoundTrips = node.RoundTrips };
@@ -113,7 +113,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     }
 
     public Task<ReserveKeysResponse> ReserveKeys(ReserveKeysRequest request, RequestContext context) =>
-        KeyReservations.ReserveAsync(node, ranges, calls, time, request, context);
+        KeyReservations.ReserveAsync(node.KeyLocks, ranges, calls, time, request, context);
 
     public Task TakeTurn(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responseStream,
         RequestContext context) => _turns.TakeAsync(request, responseStream, context);

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Node.Writes;
 using KvStore.Raft;
 
 namespace KvStore.Server.Keys;
@@ -9,7 +9,7 @@ namespace KvStore.Server.Keys;
 /// Keeps the size limit of a group's sessions current while it receives writes with idempotency keys. Only the command
 /// that opens a session carries that limit, and clients of the HTTP API never send it. Thread-safe.
 /// </summary>
-internal sealed class SessionLimitRefresh(KvNode node, ITimeSource time)
+internal sealed class SessionLimitRefresh(WritePath writes, ITimeSource time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
@@ -21,7 +21,7 @@ internal sealed class SessionLimitRefresh(KvNode node, ITimeSource time)
         var now = time.Now;
         if (_due.TryGetValue(group, out var due) && now < due) return;
         _due[group] = now + Interval;
-        node.Writes.OpenSession(group, now + Interval, (index, error) =>
+        writes.OpenSession(group, now + Interval, (index, error) =>
         {
             if (error is not null) _due.TryRemove(group, out _);
         });

@@ -11,11 +11,11 @@ using RangeRevision = KvStore.Protocol.V1.RangeRevision;
 namespace KvStore.Server.Keys;
 
 /// <summary>Implements Snapshot and HoldSnapshot, which the services Kv and Backup both offer on every node.</summary>
-/// <param name="node">The local node.</param>
 /// <param name="ranges">Supplies the cluster map.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="holdsMax">The maximum number of retention holds per range. Further holds are refused.</param>
-internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSource time, uint holdsMax)
+internal sealed class SnapshotService(SnapshotOperations snapshots, RangeResolver ranges, ITimeSource time,
+    uint holdsMax)
 {
     public const uint ClientHoldsMax = 256;
 
@@ -28,8 +28,6 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
 
     private const int IntervalsMax = 1000;
     private const int KeyspacesMax = StateMachine.Placement.KeyspaceRules.KeyspacesMax;
-
-    private readonly SnapshotOperations _snapshots = node.Snapshots;
 
     /// <summary>Returns the names of the request's keyspaces.</summary>
     /// <exception cref="NodeException">The request exceeds a limit.</exception>
@@ -46,7 +44,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     {
         try
         {
-            var taken = await _snapshots.TakeAsync(ScopeOf(request), CallTimeLimit.Deadline(context, time))
+            var taken = await snapshots.TakeAsync(ScopeOf(request), CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false);
             var response = new SnapshotResponse();
             foreach (var (range, revision) in taken)
@@ -64,7 +62,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
 
     public async Task<HoldSnapshotResponse> HoldAsync(HoldSnapshotRequest request, RequestContext context)
     {
-        await _snapshots.HoldAsync(ScopeOf(request.Snapshot ?? new()), request.Id,
+        await snapshots.HoldAsync(ScopeOf(request.Snapshot ?? new()), request.Id,
             TimeSpan.FromMilliseconds(request.TimeToLiveMs), holdsMax, CallTimeLimit.Deadline(context, time))
             .ConfigureAwait(false);
         return new HoldSnapshotResponse();

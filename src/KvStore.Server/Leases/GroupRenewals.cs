@@ -1,6 +1,8 @@
 using KvStore.Node;
 using KvStore.Node.Calls;
+using KvStore.Node.Reads;
 using KvStore.Node.Time;
+using KvStore.Node.Writes;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Access;
@@ -14,7 +16,8 @@ namespace KvStore.Server.Leases;
 /// <summary>
 /// Renews leases of one group. A lease is not renewed if it claims a lock that the lease's user may no longer write.
 /// </summary>
-internal sealed class GroupRenewals(KvNode node, LockAccessRules claims, ITimeSource time)
+internal sealed class GroupRenewals(GroupExistenceCheck groups, WritePath writes, LockAccessRules claims,
+    ITimeSource time)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -25,7 +28,7 @@ internal sealed class GroupRenewals(KvNode node, LockAccessRules claims, ITimeSo
         var response = new LeaseKeepAliveResponse();
         try
         {
-            if (!await node.Groups.ExistsAsync(group, context.CancellationToken).ConfigureAwait(false))
+            if (!await groups.ExistsAsync(group, context.CancellationToken).ConfigureAwait(false))
                 return new LeaseKeepAliveResponse { Ended = { leases } };
             if (keyspace is null && claims.AppliesTo(group))
             {
@@ -97,7 +100,7 @@ internal sealed class GroupRenewals(KvNode node, LockAccessRules claims, ITimeSo
         {
             KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases }, KeyspaceId = keyspace?.Id.Value ?? 0 },
         };
-        node.Writes.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
+        writes.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is not null) done.TrySetException(new NodeException(error));
             else done.TrySetResult(result);

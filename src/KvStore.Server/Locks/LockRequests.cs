@@ -14,14 +14,14 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Server.Locks;
 
 /// <summary>The logic that the lock and election services share: deadlines, errors and waiting for a claim.</summary>
-internal sealed class LockRequests(KvNode node, LockAccessRules claims, CallRecorder calls, ITimeSource time)
+internal sealed class LockRequests(LockOperations locks, LockAccessRules claims, CallRecorder calls, ITimeSource time)
 {
     /// <summary>
     /// The part of a call's deadline that is reserved for withdrawing its claim and sending the response.
     /// </summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(200);
 
-    public LockOperations Locks => node.Locks;
+    public LockOperations Locks => locks;
 
     /// <summary>Awaits an operation that reports its result through a callback.</summary>
     public async Task<T> AnswerAsync<T>(RequestContext context, Action<MonotonicTime, Action<T, NodeError?>> begin)
@@ -49,7 +49,7 @@ internal sealed class LockRequests(KvNode node, LockAccessRules claims, CallReco
         await claims.AdmitClaimAsync(context, new LeaseId(request.Lease), request.Name).ConfigureAwait(false);
         var completion = new TaskCompletionSource<LockClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var claim =
-            node.Locks.Acquire(AcquisitionOf(request), CallTimeLimit.Deadline(context, time), Completing(completion));
+            locks.Acquire(AcquisitionOf(request), CallTimeLimit.Deadline(context, time), Completing(completion));
         try
         {
             // Wait until the claim has been applied, however short the requested wait is, because only then can it be
@@ -76,7 +76,7 @@ internal sealed class LockRequests(KvNode node, LockAccessRules claims, CallReco
             : Response(
                 await AnswerAsync<LockClaimResult>(context,
                     (deadline, completed) =>
-                        node.Locks.Withdraw(request.Name, new LeaseId(request.Lease), deadline, completed))
+                        locks.Withdraw(request.Name, new LeaseId(request.Lease), deadline, completed))
                         .ConfigureAwait(false));
     }
 

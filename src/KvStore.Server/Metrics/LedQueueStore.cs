@@ -12,9 +12,8 @@ namespace KvStore.Server.Metrics;
 /// Reads the keys of a keyspace that lie in the ranges that this node leads, for the metrics of queues. The reads wait
 /// for nothing, and do not count as load. The methods throw <see cref="NodeException"/> if a range has moved.
 /// </summary>
-/// <param name="node">The local node.</param>
 /// <param name="ranges">The led ranges of one keyspace, in key order.</param>
-internal sealed class LedQueueStore(KvNode node, IReadOnlyList<RangeDescriptor> ranges) : IQueueReader
+internal sealed class LedQueueStore(ReadPath reads, IReadOnlyList<RangeDescriptor> ranges) : IQueueReader
 {
     public async Task<List<QueueEntry>> ListKeysAsync(QueueInterval keys, int limit,
         CancellationToken cancellationToken)
@@ -64,7 +63,7 @@ internal sealed class LedQueueStore(KvNode node, IReadOnlyList<RangeDescriptor> 
             At: null);
 
     private ValueTask<ScanAnswer> ReadAsync(ScanQuery query, CancellationToken cancellationToken) =>
-        node.Reads.ReadRangeAsync(query.Route, query.Consistency, TimeSpan.Zero, query, static async (owned, asked) =>
+        reads.ReadRangeAsync(query.Route, query.Consistency, TimeSpan.Zero, query, static async (owned, asked) =>
         {
             using var snapshot = owned.Store.Snapshot();
             return await ScanPage.ReadAsync(owned.Store, snapshot, asked).ConfigureAwait(false);

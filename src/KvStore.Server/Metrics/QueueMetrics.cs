@@ -90,7 +90,7 @@ internal sealed partial class QueueMetrics(KvNode node, ITimeSource time, ILogge
         foreach (var ranges in led.GroupBy(range => range.Keyspace).OrderBy(ranges => ranges.Key.Value))
         {
             if (map.Find(ranges.Key) is not { Drop: null } keyspace) continue;
-            var store = new LedQueueStore(node, [.. ranges.OrderBy(range => range.Start, KeyOrder)]);
+            var store = new LedQueueStore(node.Reads, [.. ranges.OrderBy(range => range.Start, KeyOrder)]);
             var rest = QueueInterval.Under(QueueKeys.Root);
             for (var names = 0; names < NamesMax && queues.Count < QueuesMax
                 && await store.ListKeysAsync(rest, 1, stopping).ConfigureAwait(false) is [var first]; names++)

@@ -2,6 +2,7 @@ using System.Text;
 using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
+using KvStore.Node.Writes;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -16,7 +17,7 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Migration;
 
 /// <summary>Implements kvstore.v1.Migration. Each call is one command in the log of the keyspace's group.</summary>
-internal sealed class MigrationService(KvNode node, RangeResolver ranges, RequestLimits limits, ITimeSource time)
+internal sealed class MigrationService(WritePath writes, RangeResolver ranges, RequestLimits limits, ITimeSource time)
 {
     private const int SourceLengthMax = 256;
     private const int KeyBytesShown = 100;
@@ -91,7 +92,7 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
         var command = build();
         (command.RangeId, command.Epoch) = (range.Id.Value, range.Epoch);
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Writes.Propose(range.Group, new GroupCommand { Migrate = command },
+        writes.Propose(range.Group, new GroupCommand { Migrate = command },
             CallTimeLimit.Deadline(context, time),
             CallRetry.UntilAnswered, (_, result, error) =>
             {

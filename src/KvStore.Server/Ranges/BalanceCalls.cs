@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Balancing;
 using KvStore.Node.Time;
 using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
@@ -8,7 +9,7 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Server.Ranges;
 
 /// <summary>Shows and controls automatic balancing, on the leader of the meta group.</summary>
-internal sealed class BalanceCalls(KvNode node, ITimeSource time)
+internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
 {
     private const int RecentMax = 10;
 
@@ -16,7 +17,7 @@ internal sealed class BalanceCalls(KvNode node, ITimeSource time)
     {
         if (map.Check(ClusterFeature.Balancing) is { } tooOld)
             return new() { Mode = V1.BalancingMode.Off, State = V1.BalanceState.Waiting, Summary = tooOld.Message };
-        var report = await node.Balancer.ReadAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
+        var report = await balancer.ReadAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
             ?? throw Error(NodeErrorCode.Unavailable, "this node no longer leads the meta group; try again");
         return new V1.GetBalanceResponse
         {
@@ -55,7 +56,7 @@ internal sealed class BalanceCalls(KvNode node, ITimeSource time)
         var mode = action == V1.BalancingAction.Pause ? BalancingMode.Paused : BalancingMode.On;
         if (action == V1.BalancingAction.Enable) map.Require(ClusterFeature.Balancing);
         if (map.Supports(ClusterFeature.Balancing))
-            await node.Balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            await balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new V1.SetBalancingResponse();
     }
 

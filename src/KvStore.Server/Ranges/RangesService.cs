@@ -28,10 +28,10 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         new RangeStatuses(node, ranges, time).ListAsync(request, context);
 
     public Task<GetBalanceResponse> GetBalance(GetBalanceRequest request, RequestContext context) =>
-        new BalanceCalls(node, time).GetAsync(ranges.Map, context);
+        new BalanceCalls(node.Balancer, time).GetAsync(ranges.Map, context);
 
     public Task<SetBalancingResponse> SetBalancing(SetBalancingRequest request, RequestContext context) =>
-        new BalanceCalls(node, time).SetAsync(request.Action, ranges.Map, context);
+        new BalanceCalls(node.Balancer, time).SetAsync(request.Action, ranges.Map, context);
 
     public Task<HandOffResponse> Split(SplitRangeRequest request, RequestContext context) =>
         ServeAsync(context, request, request.RequestId, (map, id) =>

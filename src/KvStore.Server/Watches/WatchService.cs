@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
@@ -8,7 +9,7 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Watches;
 
 /// <summary>Implements kvstore.v1.Watch, in which each stream carries many watches.</summary>
-internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan bookmarkInterval,
+internal sealed class WatchService(WatchPath watchPath, RangeResolver ranges, TimeSpan bookmarkInterval,
     Func<RequestContext, WatchAccess?> accessOf, Router? router = null)
 {
     // This source is never disposed, because a call that arrives during shutdown still links to its token.
@@ -18,7 +19,7 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         IServerStreamWriter<WatchResponse> responseStream, RequestContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _closing.Token);
-        var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval, accessOf(context))
+        var stream = new WatchStream(watchPath, ranges, responseStream, bookmarkInterval, accessOf(context))
         {
             MayBeRelayed = router is not null && WatchRelay.IsRequested(context),
         };

@@ -16,7 +16,7 @@ namespace KvStore.Server.Watches;
 /// and packs them into messages. If the client reads slowly, the writing loop waits, the watches' queues fill up and
 /// those watches fall behind, without delaying other streams.
 /// </summary>
-internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStreamWriter<WatchResponse> writer,
+internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, IServerStreamWriter<WatchResponse> writer,
     TimeSpan bookmarkInterval, WatchAccess? access)
 {
     public const int WatchesMax = 10_000;
@@ -136,7 +136,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
                 // periodic check may have skipped this watch.
                 EndIfRevoked(watch);
             }
-            var begun = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
+            var begun = await watchPath.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             bool isCancelled;
             lock (_lock)
             {
@@ -176,7 +176,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         try
         {
-            await node.Watches.RequestProgressAsync(watch.Watch!, cancellationToken).ConfigureAwait(false);
+            await watchPath.RequestProgressAsync(watch.Watch!, cancellationToken).ConfigureAwait(false);
         }
         catch (NodeException failed)
         {

@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Node.Watches;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 
@@ -9,7 +10,7 @@ namespace KvStore.Server.Etcd.Watches;
 
 /// <summary>Implements etcdserverpb.Watch on the node's watches, with the authorization of native watches.</summary>
 /// <param name="stopping">Cancelled when the server stops.</param>
-internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
+internal sealed class EtcdWatchService(WatchPath watchPath, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
     EtcdHeaders headers, RequireLeaderCheck leader, Func<RequestContext, WatchAccess?> accessOf,
     CancellationToken stopping)
 {
@@ -17,13 +18,13 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
         IServerStreamWriter<WatchResponse> responseStream, RequestContext context)
     {
         var (keyspace, access) = (keyspaces.Of(context), accessOf(context));
-        var requests = new WatchRequests(node, keyspace, revisions, headers, access, context);
+        var requests = new WatchRequests(watchPath, keyspace, revisions, headers, access, context);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         try
         {
             // An etcd client puts all its watches on one stream. One stream may use only half of the node's watch
             // limit, which leaves room for other clients.
-            await new EtcdWatchStream(keyspace, requests, headers, access, responseStream, node.Watches.CountMax / 2)
+            await new EtcdWatchStream(keyspace, requests, headers, access, responseStream, watchPath.CountMax / 2)
                 .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
         }
         catch (NodeException e) when (EtcdErrors.Find(e.Error, context) == EtcdError.NoLeader

@@ -16,8 +16,8 @@ namespace KvStore.Server.Etcd.Watches;
 /// Performs the asynchronous steps of a watch request: authorization, the read index and opening the watch.
 /// </summary>
 /// <param name="access">Null if authorization is off.</param>
-internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevisions revisions, EtcdHeaders headers,
-    WatchAccess? access, RequestContext context)
+internal sealed class WatchRequests(WatchPath watchPath, EtcdKeyspace keyspace, EtcdRevisions revisions,
+    EtcdHeaders headers, WatchAccess? access, RequestContext context)
 {
     private static readonly ByteString FirstKey = ByteString.CopyFrom(0);
 
@@ -66,7 +66,7 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         {
             if (access is not null)
                 watch.Admission = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
-            var source = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
+            var source = await watchPath.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             watch.Attach(source);
             return new PreparedWatchRequest.Create(watch);
         }
