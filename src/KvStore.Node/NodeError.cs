@@ -99,5 +99,11 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
 /// <summary>A <see cref="NodeError"/> thrown from a read.</summary>
 public sealed class NodeException(NodeError error) : Exception(error.Message)
 {
+    public NodeException(NodeErrorCode code, string message) : this(new NodeError(code, message))
+    {
+    }
+
     public NodeError Error { get; } = error;
+
+    public static NodeException Invalid(string message) => new(NodeErrorCode.InvalidArgument, message);
 }

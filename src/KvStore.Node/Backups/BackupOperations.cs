@@ -49,10 +49,10 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
             CommandStatus.EpochNotMatch when Map is { } map
                 && map.Find(new RangeId(hold.Route.RangeId)) is { } range
                 && map.Find(range.Keyspace) is { Drop: not null } dropped =>
-                throw Error(NodeErrorCode.NotFound, $"the keyspace '{dropped.Name}' has been dropped"),
-            CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
+                throw new NodeException(NodeErrorCode.NotFound, $"the keyspace '{dropped.Name}' has been dropped"),
+            CommandStatus.EpochNotMatch => throw new NodeException(NodeErrorCode.Unavailable,
                 "the range is moving, or has not been created in its group yet; try again"),
-            _ => throw Error(NodeErrorCode.FutureRevision,
+            _ => throw new NodeException(NodeErrorCode.FutureRevision,
                 $"saved_revision is greater than the current revision of the range, {result.Revision}"),
         };
     }
@@ -80,7 +80,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
             isRefused |= repeated.Exists(IsRefused);
             results.AddRange(repeated);
         }
-        if (isRefused) throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+        if (isRefused)
+            throw new NodeException(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         return results.Any(result => result.HasChanged);
 
         bool IsSelected(ClusterMap known, RangeDescriptor range) =>
@@ -123,10 +124,9 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         // Make the caller retry if a range is moving or has moved. The range may have missed the command by moving from
         // a group that had not applied it yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
-            throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+            throw new NodeException(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         if (results.Any(result => result.Status != CommandStatus.Ok))
-            throw Error(NodeErrorCode.InvalidArgument,
-                "number or lease_number is too large: the counters would overflow");
+            throw NodeException.Invalid("number or lease_number is too large: the counters would overflow");
     }
 
     /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
@@ -141,7 +141,7 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
 
     private ClusterMap Require(ClusterFeature feature) =>
-        Map?.Require(feature) ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+        Map?.Require(feature) ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     /// <summary>Proposes to all groups at once, so that an unavailable group does not hold back the others.</summary>
     private async Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,
@@ -166,28 +166,27 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
 
     private static void RequireAtMost(string field, ulong value, ulong limit)
     {
-        if (value > limit) throw Error(NodeErrorCode.InvalidArgument, CounterLimits.Exceeded(field, value, limit));
+        if (value > limit) throw NodeException.Invalid(CounterLimits.Exceeded(field, value, limit));
     }
 
     private static void RequireName(string name)
     {
         if (name.Length is 0 or > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-            throw Error(NodeErrorCode.InvalidArgument,
+            throw NodeException.Invalid(
                 $"name must consist of 1 to {NameLengthMax} letters, digits, hyphens or underscores");
     }
 
     private static NodeException Refusal(HoldRefusal why, string name) => why switch
     {
-        HoldRefusal.Unknown => Error(NodeErrorCode.NotFound,
+        HoldRefusal.Unknown => new NodeException(NodeErrorCode.NotFound,
             $"backup '{name}' was stopped, or now writes to another location"),
-        HoldRefusal.Lost => Error(NodeErrorCode.Compacted,
+        HoldRefusal.Lost => new NodeException(NodeErrorCode.Compacted,
             $"history that backup '{name}' had not saved yet has been compacted"),
         HoldRefusal.Replaced =>
-            Error(NodeErrorCode.FailedPrecondition, $"a backup that was started later has taken the name '{name}'"),
-        _ => Error(NodeErrorCode.FailedPrecondition,
+            new NodeException(NodeErrorCode.FailedPrecondition,
+                $"a backup that was started later has taken the name '{name}'"),
+        _ => new NodeException(NodeErrorCode.FailedPrecondition,
             $"the limit of {RetainedHistory.HoldsMax} continuous backups has been reached: "
             + "stop one with kvctl backup stop"),
     };
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

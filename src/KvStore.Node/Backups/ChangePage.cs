@@ -36,15 +36,13 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
     public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through, int bytesMax)
     {
         if (owned.Held.Floor is not { } floor || after < floor)
-            throw new NodeException(
-                new NodeError(NodeErrorCode.Compacted,
-                    $"the history after revision {after} is not retained, because no continuous backup has a retention "
-                    + "hold on it"));
+            throw new NodeException(NodeErrorCode.Compacted,
+                $"the history after revision {after} is not retained, because no continuous backup has a retention "
+                + "hold on it");
         if (through <= after) return new ChangePage([], More: false);
         if (through > owned.Store.Revision || owned.Held.SecondOf(through) == RetainedHistory.Undated)
-            throw new NodeException(
-                new NodeError(NodeErrorCode.FutureRevision,
-                    $"through: revision {through} is newer than any revision returned for a retention hold"));
+            throw new NodeException(NodeErrorCode.FutureRevision,
+                $"through: revision {through} is newer than any revision returned for a retention hold");
         using var cursor = owned.Store.ReadWrites(after);
         var (changes, bytes) = (new List<(KeyValue, ulong)>(), 0L);
         foreach (var write in Writes(cursor, skip, through))

@@ -25,7 +25,7 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     private const int RoleBytesMax = 1 << 20;
 
     private ClusterMap Map => replicas.View.Map?.Require(ClusterFeature.Standby)
-        ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+        ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     /// <summary>Returns the role, including every change that was acknowledged before the call.</summary>
     public async Task<ClusterRoleRecord> ReadRoleAsync(MonotonicTime deadline) =>
@@ -36,14 +36,14 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     {
         var next = change.Next;
         if (!Enum.IsDefined(next.Kind) || next.AppliedSecond > (ulong)DateTimeOffset.MaxValue.ToUnixTimeSeconds())
-            throw Error(NodeErrorCode.InvalidArgument, "next: kind or applied_second is out of range");
+            throw NodeException.Invalid("next: kind or applied_second is out of range");
         if (next.CalculateSize() > RoleBytesMax)
-            throw Error(NodeErrorCode.InvalidArgument, $"next: the role exceeds the limit of {RoleBytesMax} bytes");
+            throw NodeException.Invalid($"next: the role exceeds the limit of {RoleBytesMax} bytes");
         if (next.Step == 0 ? next.Fence <= change.ExpectedFence
             : (next.Fence, next.Step) != (change.ExpectedFence, change.ExpectedStep + 1))
-            throw Error(NodeErrorCode.InvalidArgument, "next: expected a greater fence and step 0, or the next step");
+            throw NodeException.Invalid("next: expected a greater fence and step 0, or the next step");
         if (Map.Role is { } known && known.Fence == next.Fence && known.Kind != next.Kind)
-            throw Error(NodeErrorCode.InvalidArgument, "next: another kind requires a greater fence");
+            throw NodeException.Invalid("next: another kind requires a greater fence");
         next.IsReplaced = next is { Kind: ClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 }
             && Map.Supports(ClusterFeature.ReplacedPrimaries);
         await PrepareAsync(change, deadline);
@@ -57,7 +57,7 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     {
         var map = await NewestMapAsync(deadline);
         var id = map.FindKeyspace(keyspace)?.Id
-            ?? throw Error(NodeErrorCode.NotFound, $"there is no keyspace '{keyspace}'");
+            ?? throw new NodeException(NodeErrorCode.NotFound, $"there is no keyspace '{keyspace}'");
         var commands = new List<(GroupId Group, GroupCommand Command)>();
         var (range, previous) = (default(RangeDescriptor), ReadOnlyMemory<byte>.Empty);
         foreach (var record in records)
@@ -70,7 +70,7 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             if (!commands[^1].Command.Replicate.KeepsIds) (record.CreateRevision, record.ModRevision) = (0, 0);
             var limits = CommandLimits.Frozen(range.IsEtcd, map.ClusterVersion);
             if (FindProblem(record, previous.Span, limits) is { } problem)
-                throw Error(NodeErrorCode.InvalidArgument, $"records: {problem}");
+                throw NodeException.Invalid($"records: {problem}");
             commands[^1].Command.Replicate.Records.Add(record);
             previous = record.Key.Memory;
         }
@@ -83,13 +83,13 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     {
         var map = (await NewestMapAsync(deadline)).Require(ClusterFeature.EtcdContinuity);
         if (map.FindKeyspace(keyspace) is not { IsEtcd: true } found)
-            throw Error(NodeErrorCode.NotFound, $"there is no etcd keyspace '{keyspace}'");
+            throw new NodeException(NodeErrorCode.NotFound, $"there is no etcd keyspace '{keyspace}'");
         var range = map.Resolve(found.Id, [])!;
         var command = NewCommand(map, range, fence, batch);
         foreach (var (id, ttl) in ttls)
         {
             if (id == 0 || ttl < LeaseLimits.TimeToLiveMin.TotalMilliseconds || ttl > KeyTtl.MillisecondsMax)
-                throw Error(NodeErrorCode.InvalidArgument, $"lease_ttls_ms: the id {id} or its TTL is out of range");
+                throw NodeException.Invalid($"lease_ttls_ms: the id {id} or its TTL is out of range");
             command.Replicate.Leases.Add(new ReplicatedLease { SourceLease = id, TtlMs = ttl });
         }
         await CallAsync([(range.Group, command)], deadline);
@@ -120,7 +120,8 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     {
         var revision = (await CallTasks.AskAsync(done => calls.ReadMapRevision(deadline, done))).Revision.Value;
         return await waits.WaitAsync(() => replicas.View.Map?.Revision >= revision, deadline) ? Map
-            : throw Error(NodeErrorCode.Unavailable, "this node has not received the newest cluster map in time");
+            : throw new NodeException(NodeErrorCode.Unavailable,
+                "this node has not received the newest cluster map in time");
     }
 
     /// <summary>Completes the fields of a role that need cluster version 7, and prepares the indexes for it.</summary>
@@ -161,6 +162,4 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
 
     private Task<CommandResult[]> CallAsync(IEnumerable<(GroupId, GroupCommand)> commands, MonotonicTime deadline) =>
         StandbyProposals.SendAsync(calls, commands, deadline);
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

@@ -18,10 +18,10 @@ internal static class StandbyProposals
         foreach (var result in results)
         {
             if (result.Status == CommandStatus.EpochNotMatch)
-                throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-                    "a range is moving, or has not received the fence; try again"));
+                throw new NodeException(NodeErrorCode.Unavailable,
+                    "a range is moving, or has not received the fence; try again");
             if (result.Status != CommandStatus.Ok)
-                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition, result.DescribeRefusal()));
+                throw new NodeException(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
         }
         return results;
     }

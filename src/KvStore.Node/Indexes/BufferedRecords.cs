@@ -47,8 +47,8 @@ internal sealed class BufferedRecords
     private void AddDeleted(KeyBounds keys)
     {
         if (_deleted.Count == IntervalsMax)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                $"a transaction cannot query an index after deleting more than {IntervalsMax} intervals"));
+            throw NodeException.Invalid(
+                $"a transaction cannot query an index after deleting more than {IntervalsMax} intervals");
         _deleted.Add(keys);
     }
 }

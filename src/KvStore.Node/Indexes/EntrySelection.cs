@@ -18,14 +18,16 @@ internal sealed record EntrySelection(KeyBounds Keys, bool IsLookup, bool MayRep
         var hasBounds = filter.Lower is not null || filter.Upper is not null;
         var used = hasBounds || filter.StartsWith is not null ? leading + 1 : leading;
         if (used > fields.Count)
-            throw Invalid($"the query selects by {used} fields, but the index '{index.Name}' has {fields.Count}");
+            throw NodeException.Invalid(
+                $"the query selects by {used} fields, but the index '{index.Name}' has {fields.Count}");
         byte[] equal = [.. filter.Equal.Zip(fields, Encode).SelectMany(value => value)];
         var (start, end) = KeyBounds.Prefix(equal);
         if (filter.StartsWith is { } text)
         {
-            if (hasBounds) throw Invalid("a query cannot have both a text prefix and a lower or upper bound");
+            if (hasBounds)
+                throw NodeException.Invalid("a query cannot have both a text prefix and a lower or upper bound");
             if (fields[leading].Type != IndexFieldType.Text)
-                throw Invalid($"a text prefix needs a text field, but {Describe(fields[leading])}");
+                throw NodeException.Invalid($"a text prefix needs a text field, but {Describe(fields[leading])}");
             (start, end) = KeyBounds.Prefix([.. equal, .. IndexValues.EncodeTextPrefix(fields[leading], text)]);
         }
         if (filter.Lower is { } lower) start = lower.IsExclusive ? EntriesOf(lower).End : EntriesOf(lower).Start;
@@ -46,7 +48,7 @@ internal sealed record EntrySelection(KeyBounds Keys, bool IsLookup, bool MayRep
         ? entries.Find(entry => Keys.Contains(entry)) : entries.FindLast(entry => Keys.Contains(entry));
 
     private static byte[] Encode(QueryValue value, IndexField field) =>
-        IndexValues.Encode(field, Encoding.UTF8.GetBytes(value.ToJson(field.Type))) ?? throw Invalid(
+        IndexValues.Encode(field, Encoding.UTF8.GetBytes(value.ToJson(field.Type))) ?? throw NodeException.Invalid(
             $"the query has the value {string.Concat(value.Text.EnumerateRunes().Take(64))}, but {Describe(field)}"
             + (field.Type is IndexFieldType.Time or IndexFieldType.Uuid ? IndexValues.ExampleOf(TypeOf(field)) : ""));
 
@@ -57,6 +59,4 @@ internal sealed record EntrySelection(KeyBounds Keys, bool IsLookup, bool MayRep
     private static string Describe(IndexField field) => $"the field '{field.Pointer}' has the type {TypeOf(field)}";
 
     private static string TypeOf(IndexField field) => field.Type.ToString().ToLowerInvariant();
-
-    private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

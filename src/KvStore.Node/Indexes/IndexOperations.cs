@@ -22,7 +22,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
         ulong followerFence = 0, IndexOrigin origin = IndexOrigin.New)
     {
         if (IndexRules.Problem(definition) is { } problem)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, problem.Message));
+            throw NodeException.Invalid(problem.Message);
         var name = IndexName.Of(definition);
         var map = (await ReadMapAsync(deadline)).Require(IndexRules.FeatureOf(definition));
         var existing = name.FindIn(map);

@@ -58,7 +58,7 @@ internal sealed class IndexVerifier(IndexOperations indexes, ConsistentReads rea
         var result = await snapshots.FollowMovesAsync(map =>
         {
             var range = map.Resolve(new KeyspaceId(schema.Definition.KeyspaceId), key.Span)
-                ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, "the keyspace has been dropped"));
+                ?? throw new NodeException(NodeErrorCode.NotFound, "the keyspace has been dropped");
             return IndexSteps.RunAsync(calls, range.Group, new IndexStep
             {
                 IndexId = schema.Id.Value, Route = SnapshotMessages.RouteOf(range), Keys = { key },

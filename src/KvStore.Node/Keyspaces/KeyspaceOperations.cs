@@ -33,7 +33,7 @@ public sealed class KeyspaceOperations
         (_replicas, _calls, _waits, _time) = (replicas, calls, waits, time);
 
     private ClusterMap Map => _replicas.View.Map
-        ?? throw Error(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
+        ?? throw new NodeException(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
 
     /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
     /// <param name="wanted">The keyspace without an id. It needs a request id, because it may be sent twice.</param>
@@ -45,7 +45,7 @@ public sealed class KeyspaceOperations
     {
         ArgumentNullException.ThrowIfNull(wanted);
         if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason)
-            throw Error(NodeErrorCode.InvalidArgument, reason.Message);
+            throw NodeException.Invalid(reason.Message);
         var system = Map.Require(ClusterFeature.Keyspaces).Resolve(KeyspaceId.System, default)!.Group;
         var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
@@ -94,7 +94,7 @@ public sealed class KeyspaceOperations
         ulong followerFence = 0)
     {
         ArgumentNullException.ThrowIfNull(policy);
-        if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
+        if (PolicyRules.FormatProblem(policy) is { } problem) throw NodeException.Invalid(problem);
         // Check the cluster version here, because a leader that runs an earlier release would not know that it must
         // refuse the change.
         Map.Require(ClusterFeature.Regions);
@@ -170,7 +170,7 @@ public sealed class KeyspaceOperations
 
     private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
         Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)
-            : throw Error(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile");
+            : throw new NodeException(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile");
 
     private Task SendQuotaAsync(ClusterMap map, KeyspaceDescriptor keyspace, MonotonicTime deadline) =>
         keyspace.Quota is not { } quota ? Task.CompletedTask : Task.WhenAll(
@@ -192,6 +192,4 @@ public sealed class KeyspaceOperations
 
     private Task<CommandResult> CallAsync(GroupId group, GroupCommand command, MonotonicTime deadline) =>
         AskAsync(completed => _calls.Call(group, command, deadline, CallRetry.UntilAnswered, completed));
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

@@ -26,8 +26,8 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
             && await LostGroupRecovery.AddLearnerAsync(self, writes, map!, group, recovery, now + MapChangeTimeout)
                 is var learner
             && replicas.View.Find(group)?.Id != learner)
-            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-                "this node is still creating an empty replica of the group; try again"));
+            throw new NodeException(NodeErrorCode.Unavailable,
+                "this node is still creating an empty replica of the group; try again");
         if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
         var order = new ForcedReconfiguration(group, recovery, map) { OnlyMember = startsAgain ? replica.Id : null };
         replica.Loop.Post(LoopInput.TakeOver(replica, order));
@@ -53,8 +53,8 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
             // name such a leader.
             var leader = replicas.View.Find(GroupId.Meta)?.View.Leader ?? NodeId.None;
             if (leader == NodeId.None || recovery.LostNodes.Contains(leader)) return null;
-            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-                $"the current cluster map cannot be read yet ({e.Error.Message}). Nothing has changed; try again"));
+            throw new NodeException(NodeErrorCode.Unavailable,
+                $"the current cluster map cannot be read yet ({e.Error.Message}). Nothing has changed; try again");
         }
     }
 }

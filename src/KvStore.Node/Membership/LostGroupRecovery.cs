@@ -46,8 +46,8 @@ internal static class LostGroupRecovery
         var newest = group.Replicas.Concat(group.Wanted).Where(replica => !IsLost(replica, map, recovery))
             .MaxBy(replica => replica.Id);
         if (newest is not null && newest.Node != self)
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                $"node {newest.Node} has the newest replica of the group and must take it over"));
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"node {newest.Node} has the newest replica of the group and must take it over");
         if (recovery.LostNodes.Count == 0) map.Require(ClusterFeature.RecoveryAfterReplacement);
         var wasReplaced = group.Voters.Any(voter => !recovery.LostNodes.Contains(voter.Node));
         var mark = wasReplaced ? recovery with { LostVoter = group.Voters.Max(voter => voter.Id) } : recovery;

@@ -24,9 +24,9 @@ internal sealed class GroupExistenceCheck(ReplicaRegistry replicas, ReadPath rea
         }
         catch (NodeException e)
         {
-            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+            throw new NodeException(NodeErrorCode.Unavailable,
                 $"this node does not know group {group}, and cannot read the current cluster map ({e.Error.Message}); "
-                + "try again"));
+                + "try again");
         }
     }
 }

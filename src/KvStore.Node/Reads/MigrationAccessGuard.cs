@@ -24,8 +24,8 @@ internal static class MigrationAccessGuard
     public static OwnedRange ForClients(this OwnedRange range) =>
         range.IsMigrating ? throw new NodeException(Migrating())
         : range.Role?.IsLoading(range.Descriptor.Keyspace) == true ? throw new NodeException(Loading())
-        : range.Descriptor.Keyspace.IsIndex ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-            $"range {range.Descriptor.Id} stores the entries of an index; query the index instead"))
+        : range.Descriptor.Keyspace.IsIndex ? throw NodeException.Invalid(
+            $"range {range.Descriptor.Id} stores the entries of an index; query the index instead")
         : range;
 
     private static NodeError Loading() =>

@@ -361,8 +361,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
 
     private GroupReplica Find(GroupId group) =>
         replicas.View.Find(group)
-            ?? throw new NodeException(
-                new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {group}"));
+            ?? throw new NodeException(NodeErrorCode.NotLeader, $"this node has no replica of group {group}");
 
     private GroupReplica Find(RangeRoute route)
     {

@@ -79,8 +79,8 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
 
     private async ValueTask<KeyReadResult> ReadStoreAsync(OwnedRange owned, KeyRead read)
     {
-        var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(
-            new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {owned.Descriptor.Group}"));
+        var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(NodeErrorCode.NotLeader,
+            $"this node has no replica of group {owned.Descriptor.Group}");
         replica.Load.CountRead(owned.Descriptor.Id, (read.Interval?.Start ?? read.Keys[0]).Span);
         var at = read.HasRevision ? new Revision(read.Revision) : owned.Store.Revision;
         var result = new KeyReadResult { Revision = at.Value };

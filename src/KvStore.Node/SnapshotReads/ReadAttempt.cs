@@ -108,8 +108,7 @@ internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<
     private Revision? SnapshotRevisionOf(RangeDescriptor range) => snapshot is null ? null
         : snapshot.FirstOrDefault(each => each.Range.Id == range.Id && each.Range.Epoch == range.Epoch)
             is { Range: not null } found ? found.Revision
-        : throw new NodeException(
-            new NodeError(NodeErrorCode.EpochNotMatch, $"range {range.Id} was split, moved or merged"));
+        : throw new NodeException(NodeErrorCode.EpochNotMatch, $"range {range.Id} was split, moved or merged");
 
     private RangeDescriptor Resolve(KeyspaceId keyspace, ReadOnlySpan<byte> key) =>
         map.Resolve(keyspace, key) ?? throw Gone();

@@ -61,7 +61,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
             catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch)
             {
                 if (!await handOffWaits.AwaitNewerMapAsync(() => replicas.View.Map, map, deadline))
-                    throw Error(NodeErrorCode.Unavailable, $"{e.Message}; try again");
+                    throw new NodeException(NodeErrorCode.Unavailable, $"{e.Message}; try again");
             }
         }
     }
@@ -96,8 +96,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
         MonotonicTime deadline)
     {
         if (timeToLive > HoldTimeToLiveMax)
-            throw Error(NodeErrorCode.InvalidArgument,
-                $"time_to_live_ms: the limit is {HoldTimeToLiveMax.TotalMilliseconds}");
+            throw NodeException.Invalid($"time_to_live_ms: the limit is {HoldTimeToLiveMax.TotalMilliseconds}");
         await FollowMovesAsync(async map =>
         {
             await Task.WhenAll(scope.Cut(map).Select(part => HoldAsync(part.Range, new HoldSnapshot
@@ -126,8 +125,8 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
 
     private static NodeException HoldRefusal(RangeDescriptor range, HoldSnapshot hold, CommandStatus status) =>
         status == CommandStatus.EpochNotMatch
-            ? Error(NodeErrorCode.EpochNotMatch, $"range {range.Id} is moving, or has not been created yet")
-            : Error(NodeErrorCode.ResourceExhausted,
+            ? new NodeException(NodeErrorCode.EpochNotMatch, $"range {range.Id} is moving, or has not been created yet")
+            : new NodeException(NodeErrorCode.ResourceExhausted,
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");
 
@@ -166,8 +165,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
     }
 
     private ClusterMap RequireMap() =>
-        replicas.View.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
+        replicas.View.Map is not { } map ? throw new NodeException(NodeErrorCode.Unavailable,
+            "this node has no cluster map yet")
         : map.Require(ClusterFeature.Snapshots, FeatureChecks.OutdatedMapDelay);
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

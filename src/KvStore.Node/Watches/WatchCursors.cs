@@ -45,9 +45,8 @@ internal static class WatchCursors
         {
             var newest = store.Revision;
             if (from is { } asked && asked.Value > newest.Value + 1)
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.FutureRevision,
-                        $"from_revision: revision {asked} has not been reached; the newest is {newest}"));
+                throw new NodeException(NodeErrorCode.FutureRevision,
+                    $"from_revision: revision {asked} has not been reached; the newest is {newest}");
             try
             {
                 return store.ReadWrites(from is { } first ? new Revision(first.Value - 1) : newest);

@@ -21,19 +21,18 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     /// <exception cref="NodeException">The request is invalid, or this node cannot serve the watch.</exception>
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {
-        if (query.From is { Value: 0 }) throw Bad("from_revision: revisions begin at 1");
+        if (query.From is { Value: 0 }) throw NodeException.Invalid("from_revision: revisions begin at 1");
         if (query is { Kinds: WatchKinds.None, AllowsNoEvents: false })
-            throw Bad("filter: puts and deletes are both excluded, so there is nothing to watch");
-        if (query.Keys.IsEmpty) throw Bad("end: must be greater than start");
+            throw NodeException.Invalid("filter: puts and deletes are both excluded, so there is nothing to watch");
+        if (query.Keys.IsEmpty) throw NodeException.Invalid("end: must be greater than start");
         var owned = await OwnedAsync(query.Route, query.From is null ? KeysOf(query) : AwaitedKeys.None,
             cancellationToken);
         if (!Lies(query, owned.Descriptor))
-            throw Bad(
+            throw NodeException.Invalid(
                 $"start, end: the interval crosses a boundary of range {owned.Descriptor.Id}; watch each range "
                 + "separately");
-        var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable,
-                $"the replica of group {owned.Descriptor.Group} has just been removed from this node"));
+        var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(NodeErrorCode.Unavailable,
+            $"the replica of group {owned.Descriptor.Group} has just been removed from this node");
         return hub.Open(query, sink, replica, owned);
     }
 
@@ -60,6 +59,4 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
 
     private static bool Lies(WatchQuery query, RangeDescriptor range) =>
         range.Contains(query.Start.Span) && (query.End.IsEmpty || range.Keys.Covers(query.Keys));
-
-    private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

@@ -57,8 +57,7 @@ internal sealed partial class Passwords(SemaphoreSlim slots)
     public async Task<PasswordRecord> HashAsync(string password, CancellationToken cancellationToken)
     {
         if (password.Length is < LengthMin or > LengthMax)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                $"password: must be {LengthMin} to {LengthMax} characters long"));
+            throw NodeException.Invalid($"password: must be {LengthMin} to {LengthMax} characters long");
         var record = Unhashed();
         record.Hash = ByteString.CopyFrom(
             await RunInSlotAsync(() => DeriveAsync(password, record), cancellationToken).ConfigureAwait(false));

@@ -74,7 +74,7 @@ internal static class UserRules
     public static NodeException Missing(string kind, string name)
     {
         CheckName(name, kind);
-        return new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no {kind} {name}"));
+        return new NodeException(NodeErrorCode.NotFound, $"there is no {kind} {name}");
     }
 
     public static NodeException Impossible(string why) => new(new NodeError(NodeErrorCode.FailedPrecondition, why));

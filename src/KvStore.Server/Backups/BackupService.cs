@@ -53,9 +53,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         }
         catch (TimeoutException)
         {
-            throw new NodeException(
-                new NodeError(NodeErrorCode.Unavailable,
-                    $"the client read nothing from the backup stream for {ReaderTimeout.TotalSeconds} s"));
+            throw new NodeException(NodeErrorCode.Unavailable,
+                $"the client read nothing from the backup stream for {ReaderTimeout.TotalSeconds} s");
         }
     }
 
@@ -146,7 +145,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     }
 
     private StateMachine.Placement.RangeDescriptor Find(V1.Route? route) => route is null
-        ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: the field is required"))
+        ? throw NodeException.Invalid("route: the field is required")
         : ranges.Find(route.RangeId, route.Epoch);
 
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,

@@ -73,8 +73,8 @@ internal sealed class NodeEncryption(EncryptedDirectory directory, KvStoreServer
             var status = Status;
             if (!isIdle || !status.NeedsRewrite || _closing.IsCancellationRequested) return status;
             if (request.Poll && _rewrite?.Result is { } failure)
-                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                    $"the files cannot be rewritten: {failure.Message}"));
+                throw new NodeException(NodeErrorCode.FailedPrecondition,
+                    $"the files cannot be rewritten: {failure.Message}");
             _rewrite = Task.Factory.StartNew(RewriteAll, CancellationToken.None, TaskCreationOptions.LongRunning,
                 TaskScheduler.Default);
             return status;

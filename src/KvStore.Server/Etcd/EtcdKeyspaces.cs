@@ -33,8 +33,8 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
         var range = ranges.Resolve(name, default, null);
         var alarms = ranges.Map.Find(range.Keyspace)?.SpaceAlarms ?? [];
         return range.IsEtcd ? new EtcdKeyspace(name, range, caller) { RaisedAlarms = alarms }
-            : throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
+            : throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd");
     }
 
     /// <exception cref="NodeException">The caller has permissions in several etcd keyspaces.</exception>
@@ -57,9 +57,9 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
         {
             if (!keyspace.IsEtcd || !rights.Names(keyspace.Name)) continue;
             if (named is not null)
-                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
+                throw new NodeException(NodeErrorCode.FailedPrecondition,
                     $"user {caller.Name} has permissions in the etcd keyspaces '{named}' and '{keyspace.Name}'; "
-                    + "connect to a port that the setting EtcdPorts assigns to one of them"));
+                    + "connect to a port that the setting EtcdPorts assigns to one of them");
             named = keyspace.Name;
         }
         return named;

@@ -35,6 +35,6 @@ internal sealed class EtcdRevisions(KvNode node)
 
     private OwnedRange RangeOf(EtcdKeyspace keyspace) =>
         node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)
-        ?? throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-            $"this node does not hold the keyspace '{keyspace.Name}' at the moment"));
+        ?? throw new NodeException(NodeErrorCode.Unavailable,
+            $"this node does not hold the keyspace '{keyspace.Name}' at the moment");
 }

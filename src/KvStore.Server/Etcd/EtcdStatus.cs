@@ -38,8 +38,7 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
     {
         var store = revisions.StoreOf(keyspace);
         var replica = node.Status().Replicas.FirstOrDefault(replica => replica.Group == keyspace.Group)
-            ?? throw new NodeException(
-                new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {keyspace.Group}"));
+            ?? throw new NodeException(NodeErrorCode.NotLeader, $"this node has no replica of group {keyspace.Group}");
         var status = new StatusResponse
         {
             Header = headers.Of(keyspace, (long)store.Revision.Value),

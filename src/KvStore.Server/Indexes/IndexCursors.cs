@@ -27,9 +27,9 @@ internal readonly struct IndexCursors(Func<IMessage> identify)
     /// <exception cref="NodeException">The cursor does not belong to the request.</exception>
     public ReadOnlyMemory<byte> PositionOf(string cursor) => cursor.Length == 0 ? default
         : Scan().Resume(cursor) is { Start.Length: > IdentityBytes } rest ? rest.Start[IdentityBytes..]
-        : throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
+        : throw NodeException.Invalid(
             "cursor: it is corrupt, or belongs to a request with another index, filter or order. Pass the cursor of "
-            + "the previous page unchanged with the same request, or omit it to read the first page"));
+            + "the previous page unchanged with the same request, or omit it to read the first page");
 
     public string CursorAt(ReadOnlyMemory<byte> position) =>
         !position.IsEmpty && Scan() is var scan ? scan.CursorAt([.. scan.Start.Span, .. position.Span]) : "";

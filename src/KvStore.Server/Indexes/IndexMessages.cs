@@ -97,8 +97,7 @@ internal static class IndexMessages
     {
         { HasJson: true } => QueryValue.Json(value.Json),
         { HasLiteral: true } => QueryValue.Literal(value.Literal),
-        _ => throw new NodeException(
-            new NodeError(NodeErrorCode.InvalidArgument, "filter: each value needs the field json or literal")),
+        _ => throw NodeException.Invalid("filter: each value needs the field json or literal"),
     };
 
     private static PendingWrite FromProto(V1.PendingWrite write) =>

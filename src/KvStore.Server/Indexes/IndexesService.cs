@@ -121,7 +121,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
         Func<IndexName, MonotonicTime, Task<T>> answer)
     {
         if (index is null)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "index: the field is required"));
+            throw NodeException.Invalid("index: the field is required");
         var deadline = CallTimeLimit.Deadline(context, time);
         var keyspace = node.Map?.FindKeyspace(RangeResolver.OrDefault(index.Keyspace))?.Id
             ?? RequireKeyspace(await node.Indexes.ReadMapAsync(deadline).ConfigureAwait(false), index.Keyspace);
@@ -130,7 +130,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
 
     private static KeyspaceId RequireKeyspace(ClusterMap map, string name) =>
         map.FindKeyspace(RangeResolver.OrDefault(name))?.Id
-        ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
+        ?? throw new NodeException(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist");
 
     private bool MayRead(IndexStatus status, RequestContext context)
     {

@@ -18,7 +18,7 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
     public async Task<CompactResponse> CompactAsync(CompactRequest request, RequestContext context)
     {
         if (request.Revision == 0)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "revision: must be at least 1"));
+            throw NodeException.Invalid("revision: must be at least 1");
         ranges.Map.Require(ClusterFeature.ExplicitCompaction);
         var range = ranges.Resolve(request.Keyspace, request.Key.Span, null);
         var command = new CompactRange
@@ -28,8 +28,8 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
         var result = await node.ProposeOnceAsync(range.Group, new GroupCommand { CompactRange = command },
             CallTimeLimit.Deadline(context, time), context).ConfigureAwait(false);
         if (result.Status == CommandStatus.EpochNotMatch)
-            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-                $"range {range.Id} is being created or moved, so it was not compacted; try again"));
+            throw new NodeException(NodeErrorCode.Unavailable,
+                $"range {range.Id} is being created or moved, so it was not compacted; try again");
         return CommandResponses.ErrorOf(result) is { } refusal
             ? throw new NodeException(refusal)
             : new CompactResponse { Header = HeaderOf(range, result.Revision.Value) };

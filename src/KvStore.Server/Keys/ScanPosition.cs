@@ -37,8 +37,7 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
             return new ScanPosition(0, 0, request.Descending ? request.End.Memory : request.Start.Memory);
         var bytes = request.Resume.Memory;
         if (bytes.Length < HeaderBytes || bytes.Span[0] != Format)
-            throw new NodeException(
-                new NodeError(NodeErrorCode.InvalidArgument, "resume: the token was not returned by a scan"));
+            throw NodeException.Invalid("resume: the token was not returned by a scan");
         return new ScanPosition(BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[1..]),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[9..]), bytes[HeaderBytes..]);
     }

@@ -30,7 +30,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     public RangeDescriptor RangeOf(ScanRequest request)
     {
         if (!request.End.IsEmpty && request.Start.Span.SequenceCompareTo(request.End.Span) > 0)
-            throw Bad("end: must not sort before start");
+            throw NodeException.Invalid("end: must not sort before start");
         if (request.TotalCount || SelectionOf(request) != default) CheckSelection(request);
         if (RouteOf(request) is { } route) return ranges.Find(route.RangeId, route.Epoch);
         var position = ScanPosition.Of(request);
@@ -43,13 +43,15 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     {
         var position = ScanPosition.Of(request);
         if (request.Revision != 0 && position.Revision != request.Revision && !Covers(range, request))
-            throw Bad($"revision: the interval extends beyond range {range.Id}, and a revision belongs to one range. "
+            throw NodeException.Invalid(
+                $"revision: the interval extends beyond range {range.Id}, and a revision belongs to one range. "
                 + "Scan each range's part separately");
         var selection = SelectionOf(request);
         var isSorted = selection.SortBy != SortTarget.Key;
         if (request.TotalCount || selection != default) CheckSelection(request);
         if ((request.TotalCount || isSorted) && !Covers(range, request))
-            throw Bad($"{(isSorted ? "sort_by" : "total_count")}: the interval extends beyond range {range.Id}. "
+            throw NodeException.Invalid(
+                $"{(isSorted ? "sort_by" : "total_count")}: the interval extends beyond range {range.Id}. "
                 + "Scan each range's part separately");
         var (start, end) = position.RestOf(request);
         (start, end) = new KeyBounds(start, end).Within(range.Keys);
@@ -95,7 +97,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     private void CheckSelection(ScanRequest request)
     {
         if ((SortTarget)request.SortBy is < SortTarget.Key or > SortTarget.Value)
-            throw Bad($"sort_by: {(int)request.SortBy} is not known to this node");
+            throw NodeException.Invalid($"sort_by: {(int)request.SortBy} is not known to this node");
         ranges.Map.Require(ClusterFeature.Queries);
     }
 
@@ -139,6 +141,4 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         var candidates = ranges.Map.Ranges.Where(r => r.Keyspace == first.Keyspace);
         return candidates.Last(r => KeyBounds.IsBefore(r.Start.Span, end.Span));
     }
-
-    private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

@@ -34,9 +34,10 @@ internal sealed class SnapshotService(SnapshotOperations snapshots, RangeResolve
     public static List<string> KeyspacesOf(SnapshotRequest request) => request switch
     {
         { Intervals.Count: > IntervalsMax and var count } =>
-            throw Invalid($"intervals: there are {count}; the limit is {IntervalsMax}. Use fewer, wider intervals"),
+            throw NodeException.Invalid(
+                $"intervals: there are {count}; the limit is {IntervalsMax}. Use fewer, wider intervals"),
         { FurtherKeyspaces.Count: > KeyspacesMax and var count } =>
-            throw Invalid($"further_keyspaces: there are {count}; the limit is {KeyspacesMax}"),
+            throw NodeException.Invalid($"further_keyspaces: there are {count}; the limit is {KeyspacesMax}"),
         _ => [.. request.FurtherKeyspaces.Prepend(request.Keyspace).Select(RangeResolver.OrDefault).Distinct()],
     };
 
@@ -81,14 +82,14 @@ internal sealed class SnapshotService(SnapshotOperations snapshots, RangeResolve
     {
         var (key, end) = (interval.Key, interval.End);
         if (key.Length > limit)
-            throw Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {limit}");
+            throw NodeException.Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {limit}");
         if (!interval.HasEnd)
-            return key.IsEmpty ? throw Invalid($"intervals[{i}].key: must not be empty") : KeyBounds.Single(key.Span);
+            return key.IsEmpty ? throw NodeException.Invalid($"intervals[{i}].key: must not be empty")
+                : KeyBounds.Single(key.Span);
         if (end.Length > limit + 1)
-            throw Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {limit + 1}");
+            throw NodeException.Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {limit + 1}");
         return !end.IsEmpty && key.Span.SequenceCompareTo(end.Span) > 0
-            ? throw Invalid($"intervals[{i}].end: must not sort before key") : new KeyBounds(key.Memory, end.Memory);
+            ? throw NodeException.Invalid($"intervals[{i}].end: must not sort before key")
+            : new KeyBounds(key.Memory, end.Memory);
     }
-
-    private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

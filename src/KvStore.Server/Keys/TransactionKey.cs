@@ -16,8 +16,7 @@ internal static class TransactionKey
     /// <exception cref="NodeException">The transaction contains no key.</exception>
     public static ByteString Of(TransactionRequest transaction) =>
         Find(transaction, 0)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                "the transaction must contain at least one key"));
+            ?? throw NodeException.Invalid("the transaction must contain at least one key");
 
     private static ByteString? Find(TransactionRequest transaction, int depth)
     {

@@ -66,11 +66,11 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
     {
         var deadline = CallTimeLimit.Deadline(context, time);
         if (request is { Etcd: true, Sharding: not (Sharding.Unspecified or Sharding.Never) })
-            throw Error(NodeErrorCode.InvalidArgument, "sharding: an etcd keyspace is never sharded");
+            throw NodeException.Invalid("sharding: an etcd keyspace is never sharded");
         var colocation = request.Etcd ? Colocation.Keyspace
             : request.Sharding == Sharding.Unspecified ? Colocation.Anywhere
             : ShardingModes.FromProto(request.Sharding)
-                ?? throw Error(NodeErrorCode.InvalidArgument, $"sharding: {request.Sharding} is not a sharding mode");
+                ?? throw NodeException.Invalid($"sharding: {request.Sharding} is not a sharding mode");
         var wanted = new KeyspaceRecord
         {
             Name = request.Name, SplitNever = colocation == Colocation.Keyspace, Etcd = request.Etcd,
@@ -95,14 +95,14 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             && ranges.Map.FindKeyspace(request.Name) is { Drop: null } existing)
         {
             if (request.Etcd && !existing.IsEtcd)
-                throw Error(NodeErrorCode.FailedPrecondition,
+                throw new NodeException(NodeErrorCode.FailedPrecondition,
                     $"the keyspace '{request.Name}' already exists and is not an etcd keyspace, which cannot change");
             if (request.OwnLocks && existing.Origin?.OwnLocks != true)
-                throw Error(NodeErrorCode.FailedPrecondition,
+                throw new NodeException(NodeErrorCode.FailedPrecondition,
                     $"the keyspace '{request.Name}' already exists and shares its locks, which cannot change");
             return existing.Colocation == colocation
                 ? await _keyspaces.AwaitUsableAsync(existing.Id, deadline).ConfigureAwait(false)
-                : throw Error(NodeErrorCode.FailedPrecondition,
+                : throw new NodeException(NodeErrorCode.FailedPrecondition,
                     $"the keyspace '{request.Name}' already exists with another sharding mode, which cannot change");
         }
     }
@@ -118,7 +118,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         var id = new KeyspaceId(request.KeyspaceId);
         if (id.Value == 0) return Find(map, request.Name).Id.Value;
         return KeyspaceRules.IsGone(map, id) || map.Find(id)?.Name == request.Name ? id.Value
-            : throw Error(NodeErrorCode.NotFound, $"there is no keyspace '{request.Name}' with the id {id}");
+            : throw new NodeException(NodeErrorCode.NotFound,
+                $"there is no keyspace '{request.Name}' with the id {id}");
     }
 
     /// <summary>Fails if a drop waits for a group without a quorum, so that the caller does not wait forever.</summary>
@@ -126,7 +127,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
     {
         var reports = await node.RangeReports.ReadAsync(WaitUntil(context)).ConfigureAwait(false);
         if (ranges.Map is var map && map.Find(id) is { } keyspace && OutageOf(keyspace, map, reports) is { } outage)
-            throw Error(NodeErrorCode.Unavailable, $"the drop of '{keyspace.Name}' has begun, but {outage.Text}");
+            throw new NodeException(NodeErrorCode.Unavailable,
+                $"the drop of '{keyspace.Name}' has begun, but {outage.Text}");
     }
 
     private KeyspaceOutage? OutageOf(KeyspaceDescriptor keyspace, ClusterMap map,
@@ -161,12 +163,10 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         time.Now + (CallTimeLimit.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax);
 
     private static ulong Checked(ulong quotaBytes) => quotaBytes <= long.MaxValue ? quotaBytes
-        : throw Error(NodeErrorCode.InvalidArgument, $"quota_bytes: the limit is {long.MaxValue}");
+        : throw NodeException.Invalid($"quota_bytes: the limit is {long.MaxValue}");
 
     private static KeyspaceDescriptor Find(ClusterMap map, string name) =>
         (map.FindKeyspace(name) is { Id.IsIndex: false } found ? found : null)
-        ?? throw Error(NodeErrorCode.NotFound,
+        ?? throw new NodeException(NodeErrorCode.NotFound,
             $"there is no keyspace '{name}'; kvctl keyspace list shows the keyspaces");
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

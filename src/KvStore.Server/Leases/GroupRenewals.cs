@@ -89,8 +89,7 @@ internal sealed class GroupRenewals(GroupExistenceCheck groups, WritePath writes
         {
             reason = Errors.StatusOf(e)?.Detail ?? e.Message;
         }
-        throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable, $"a node of the lease's group did not answer: {reason}"));
+        throw new NodeException(NodeErrorCode.Unavailable, $"a node of the lease's group did not answer: {reason}");
     }
 
     private Task<CommandResult> ProposeAsync(GroupId group, List<ulong> leases, LeaseKeyspace? keyspace)

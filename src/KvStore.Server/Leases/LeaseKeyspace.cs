@@ -19,7 +19,7 @@ internal sealed record LeaseKeyspace(KeyspaceId Id, string Name, GroupId Group)
         ranges.Map.Require(ClusterFeature.KeyspaceLeases);
         var range = ranges.Resolve(name, default, null);
         return range.IsEtcd ? new LeaseKeyspace(range.Keyspace, name, range.Group)
-            : throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                $"keyspace: '{name}' is not an etcd keyspace, so no leases belong to it; use an ordinary lease"));
+            : throw NodeException.Invalid(
+                $"keyspace: '{name}' is not an etcd keyspace, so no leases belong to it; use an ordinary lease");
     }
 }

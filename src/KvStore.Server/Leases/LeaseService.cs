@@ -34,10 +34,11 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         if (request.TtlMs < (ulong)LeaseLimits.TimeToLiveMin.TotalMilliseconds
             || request.TtlMs > (ulong)LeaseLimits.TimeToLiveMax.TotalMilliseconds)
-            throw Invalid(
+            throw NodeException.Invalid(
                 string.Create(System.Globalization.CultureInfo.InvariantCulture,
                     $"ttl_ms: {request.TtlMs}; it must be from {LeaseLimits.TimeToLiveMin.TotalMilliseconds:0} to {LeaseLimits.TimeToLiveMax.TotalMilliseconds:0}"));
-        if (request is { Lease: not 0, InKeyspace: false }) throw Invalid("lease: a chosen id requires in_keyspace");
+        if (request is { Lease: not 0, InKeyspace: false })
+            throw NodeException.Invalid("lease: a chosen id requires in_keyspace");
         var keyspace =
             LeaseKeyspace.Find(ranges, request.InKeyspace ? RangeResolver.OrDefault(request.Keyspace) : "");
         var group = keyspace?.Group ?? (request.NearKey.IsEmpty
@@ -87,7 +88,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public async Task<LeaseListResponse> List(LeaseListRequest request, RequestContext context)
     {
-        if (request.Resume.Length is not (0 or 16)) throw Invalid("resume: the token was not returned by Lease.List");
+        if (request.Resume.Length is not (0 or 16))
+            throw NodeException.Invalid("resume: the token was not returned by Lease.List");
         var (group, after) = request.Resume.IsEmpty
             ? (0UL, 0UL)
             : (BitConverter.ToUInt64(request.Resume.Span), BitConverter.ToUInt64(request.Resume.Span[8..]));
@@ -196,8 +198,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         {
             var applied = await node.ProposeOnceAsync(group, command, deadline, context).ConfigureAwait(false);
             if (applied.Status == CommandStatus.EpochNotMatch)
-                throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
-                    "the keyspace is being created or dropped, so no lease was granted; try again"));
+                throw new NodeException(NodeErrorCode.Unavailable,
+                    "the keyspace is being created or dropped, so no lease was granted; try again");
             if (command.RevokeLease is { } revoke && applied is { Status: CommandStatus.Ok, KeysLeft: > 0 })
                 command = new() { RevokeLease = new RevokeLease(revoke) { Continues = true } };
             else if (applied is not { Status: CommandStatus.LeaseExists, IsIdStillEnding: true })
@@ -241,9 +243,6 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     private static NodeException NotFound(GroupId group) =>
         new(new NodeError(NodeErrorCode.NotFound, $"group: there is no group {group}"));
-
-    private static NodeException Invalid(string message) =>
-        new(new NodeError(NodeErrorCode.InvalidArgument, message));
 
     private sealed record LeaseGroupSelection(StateMachine.Placement.ClusterMap Map, IReadOnlyList<NodeId> Unresponsive,
         GroupId[] Groups);

@@ -73,9 +73,9 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan readMax)
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+            throw new NodeException(NodeErrorCode.Unavailable,
                 $"this node could not read the election for {readMax.TotalSeconds:0.#} s, so changes may be missed; "
-                + "observe through another node"));
+                + "observe through another node");
         }
     }
 

@@ -59,8 +59,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     public V1.ClusterMap DescribeMap(string? authority)
     {
         if (node.Map is not { } map)
-            throw new NodeException(
-                new NodeError(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly"));
+            throw new NodeException(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
         var answer = new V1.ClusterMap
         {
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,
@@ -197,18 +196,18 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         var group = new GroupId(request.GroupId);
         var target = new NodeId(request.TargetNode);
         var replicas = ranges.Map.Find(group)?.Replicas
-            ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"group_id: there is no group {group}"));
+            ?? throw new NodeException(NodeErrorCode.NotFound, $"group_id: there is no group {group}");
         if (replicas.All(r => r.Node != target))
-            throw new NodeException(
-                new NodeError(NodeErrorCode.NotFound, $"target_node: node {target} has no replica of group {group}"));
+            throw new NodeException(NodeErrorCode.NotFound,
+                $"target_node: node {target} has no replica of group {group}");
         if (replicas.All(r => r.Node != target || r.IsReadReplica))
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                $"target_node: node {target} has only a read replica of group {group}, which cannot lead"));
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"target_node: node {target} has only a read replica of group {group}, which cannot lead");
         if (node.Leads(group))
         {
             if (target != node.Id && !node.TransferLeadership(group, target))
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.Unavailable, $"leadership of group {group} cannot be transferred now"));
+                throw new NodeException(NodeErrorCode.Unavailable,
+                    $"leadership of group {group} cannot be transferred now");
             return new TransferLeadershipResponse();
         }
 

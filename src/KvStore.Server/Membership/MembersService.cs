@@ -24,10 +24,9 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
     public async Task<AddNodeResponse> AddNode(AddNodeRequest request, RequestContext context)
     {
         if (ReleaseProblem(request) is { } problem)
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition, problem));
+            throw new NodeException(NodeErrorCode.FailedPrecondition, problem);
         if (request.Region.Length > 0 && !RegionNames.IsValid(request.Region))
-            throw new NodeException(
-                new NodeError(NodeErrorCode.InvalidArgument, $"region: expected {RegionNames.Allowed}"));
+            throw NodeException.Invalid($"region: expected {RegionNames.Allowed}");
         var added = new NodeRecord
         {
             ClientAddress = request.ClientAddress, PeerAddress = request.PeerAddress, Zone = request.Zone,
@@ -58,7 +57,7 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
     {
         var id = new NodeId(request.NodeId);
         if (node.Map?.Find(id) is not { } lost)
-            throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no node {id}"));
+            throw new NodeException(NodeErrorCode.NotFound, $"there is no node {id}");
         if (request.RequestId != 0 && lost.ReplaceRequest == request.RequestId) return new ReplaceNodeResponse();
         var wasReplaced = lost is { LostReplica.Value: > 0, IsGivenUp: false };
         if (!wasReplaced) await RequireDownAsync(id, context).ConfigureAwait(false);
@@ -67,10 +66,9 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
         {
             // No new process is waiting to replace the node. If the node has already been replaced, treat this call
             // as a retry of that replacement and report success.
-            return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(
-                new NodeError(NodeErrorCode.FailedPrecondition,
-                    $"no replacement for node {id} is waiting to join; start one with an empty data directory, "
-                    + "then repeat the command"));
+            return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"no replacement for node {id} is waiting to join; start one with an empty data directory, "
+                + "then repeat the command");
         }
 
         if (wasReplaced) await RequireDownAsync(id, context).ConfigureAwait(false);
@@ -124,10 +122,9 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
         if (node.Map?.WasRemoved(id) == true) return new RemoveNodeResponse();
         if (!request.Drain && node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
         {
-            throw new NodeException(
-                new NodeError(NodeErrorCode.FailedPrecondition,
-                    $"node {id} holds replicas of {held.Count} groups ({string.Join(", ", held)}): "
-                    + "drain it first"));
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"node {id} holds replicas of {held.Count} groups ({string.Join(", ", held)}): "
+                + "drain it first");
         }
         await SetStateAsync(id, NodeState.Leaving, context).ConfigureAwait(false);
         return new RemoveNodeResponse();
@@ -141,8 +138,7 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
             return new ReseedReplicaResponse { ReplicaId = coming.Id.Value };
         // If a replica is being replaced, the node has two. Choose the older one.
         var replica = node.Map?.Find(group)?.Replicas.Where(each => each.Node == on).MinBy(each => each.Id)
-            ?? throw new NodeException(
-                new NodeError(NodeErrorCode.NotFound, $"node {on} has no replica of group {group}"));
+            ?? throw new NodeException(NodeErrorCode.NotFound, $"node {on} has no replica of group {group}");
         var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = replica.Id.Value };
         var result = await ChangeAsync(new ChangeClusterMap { ReseedReplica = reseed }, context).ConfigureAwait(false);
         return new ReseedReplicaResponse { ReplicaId = result.Id };

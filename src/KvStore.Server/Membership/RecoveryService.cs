@@ -19,12 +19,12 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
         var group = new GroupId(request.GroupId);
         NodeId[] lost = [.. request.LostNodes.Select(id => new NodeId(id))];
         if (lost.Contains(node.Id))
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost"));
+            throw NodeException.Invalid(
+                $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost");
         var recovery = new QuorumRecovery(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         if (await TakeOverAsync(group, recovery, request.AbandonedKeyspaces).ConfigureAwait(false) is { } reason)
-            throw new NodeException(
-                new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"recovery of group {group} was refused: {reason}");
         if (group != GroupId.Meta && node.Map.Supports(ClusterFeature.ChangingMap)
             && await MarkAsync(recovery, context).ConfigureAwait(false) is { } error)
             throw new NodeException(
@@ -35,8 +35,8 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
 
     public Task<ListHeldRangesResponse> ListHeldRanges(ListHeldRangesRequest request, RequestContext context)
     {
-        var map = node.Map ?? throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet; retry shortly"));
+        var map = node.Map ?? throw new NodeException(NodeErrorCode.Unavailable,
+            "this node has no cluster map yet; retry shortly");
         var held = node.Status().Replicas.SelectMany(replica => replica.Owned?.All ?? [])
             .Where(range => !range.Descriptor.Keyspace.IsIndex);
         return Task.FromResult(

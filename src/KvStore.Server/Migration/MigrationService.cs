@@ -29,8 +29,8 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
         ProposeAsync(request.Keyspace, () =>
         {
             if (request.Source.Length is 0 or > SourceLengthMax)
-                throw Invalid($"source: must have 1 to {SourceLengthMax} characters");
-            if (request.BaseRevision == 0) throw Invalid("base_revision: revisions begin at 1");
+                throw NodeException.Invalid($"source: must have 1 to {SourceLengthMax} characters");
+            if (request.BaseRevision == 0) throw NodeException.Invalid("base_revision: revisions begin at 1");
             return new Migrate { Begin = new() { Source = request.Source, BaseRevision = request.BaseRevision } };
         }, context);
 
@@ -63,12 +63,14 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
 
     private LoadedRecord ToRecord(KeyValue record, CommandLimits sizes)
     {
-        if (record.Key.IsEmpty) throw Invalid($"records: a key at revision {record.ModRevision} is empty");
+        if (record.Key.IsEmpty)
+            throw NodeException.Invalid($"records: a key at revision {record.ModRevision} is empty");
         if (record.Key.Length > sizes.LongestKey)
-            throw Invalid(
+            throw NodeException.Invalid(
                 $"{NameOf(record)} has {record.Key.Length} bytes, but the limit is {sizes.LongestKey}{Advice}");
         if (record.Value.Length > sizes.ValueBytesMax)
-            throw Invalid($"{NameOf(record)} has a value of {record.Value.Length} bytes, but the limit is "
+            throw NodeException.Invalid(
+                $"{NameOf(record)} has a value of {record.Value.Length} bytes, but the limit is "
                 + $"{sizes.ValueBytesMax}{Advice}");
         return new LoadedRecord
         {
@@ -79,7 +81,8 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
 
     private static LoadedLease ToRecord(MigratedLease lease) =>
         lease.Id == 0 || lease.TtlSeconds == 0 || lease.TtlSeconds > LeaseLimits.TimeToLiveMax.TotalSeconds
-            ? throw Invalid($"leases: the id {lease.Id} or the TTL of {lease.TtlSeconds} s is out of range")
+            ? throw NodeException.Invalid(
+                $"leases: the id {lease.Id} or the TTL of {lease.TtlSeconds} s is out of range")
             : new LoadedLease { Lease = lease.Id, TimeToLiveUs = lease.TtlSeconds * 1_000_000 };
 
     private static string NameOf(KeyValue record) =>
@@ -107,17 +110,18 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
         ranges.Map.Require(ClusterFeature.Migrating);
         var range = ranges.Resolve(keyspace, [], route: null);
         return range.IsEtcd ? range
-            : throw Error(NodeErrorCode.FailedPrecondition, $"keyspace '{ranges.KeyspaceOf(range)}' is not an etcd "
+            : throw new NodeException(NodeErrorCode.FailedPrecondition,
+                $"keyspace '{ranges.KeyspaceOf(range)}' is not an etcd "
                 + "keyspace; migrate into 'etcd', or into a keyspace that was created for the etcd API");
     }
 
     private static MigrationStatus StatusOf(CommandResult result, string keyspace)
     {
         if (result.Status == CommandStatus.FailedPrecondition)
-            throw Error(NodeErrorCode.FailedPrecondition,
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"keyspace '{keyspace}': {result.DescribeRefusal()}");
         if (result.Status != CommandStatus.Ok)
-            throw Error(NodeErrorCode.Unavailable,
+            throw new NodeException(NodeErrorCode.Unavailable,
                 $"keyspace '{keyspace}' is moving, or has not been created in its group yet; try again");
         var progress = MigrationProgress.Parser.ParseFrom(result.Response);
         var state = progress.State ?? new MigrationState();
@@ -127,8 +131,4 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
             Completed = state.Completed, Keys = progress.Keys,
         };
     }
-
-    private static NodeException Invalid(string message) => Error(NodeErrorCode.InvalidArgument, message);
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

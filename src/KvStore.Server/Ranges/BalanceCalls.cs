@@ -18,7 +18,8 @@ internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
         if (map.Check(ClusterFeature.Balancing) is { } tooOld)
             return new() { Mode = V1.BalancingMode.Off, State = V1.BalanceState.Waiting, Summary = tooOld.Message };
         var report = await balancer.ReadAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
-            ?? throw Error(NodeErrorCode.Unavailable, "this node no longer leads the meta group; try again");
+            ?? throw new NodeException(NodeErrorCode.Unavailable,
+                "this node no longer leads the meta group; try again");
         return new V1.GetBalanceResponse
         {
             Mode = (V1.BalancingMode)(report.Map.Balancing + 1), State = (V1.BalanceState)(report.Plan.State + 1),
@@ -47,11 +48,11 @@ internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
         RequestContext context)
     {
         if (action is not (V1.BalancingAction.Enable or V1.BalancingAction.Pause or V1.BalancingAction.Resume))
-            throw Error(NodeErrorCode.InvalidArgument, "action: expected ENABLE, PAUSE or RESUME");
+            throw NodeException.Invalid("action: expected ENABLE, PAUSE or RESUME");
         // Refuse to resume balancing that is off. If this node's map shows any other mode, balancing has been enabled
         // even if the map is outdated, because the mode never returns to Off.
         if (action == V1.BalancingAction.Resume && map.Balancing == BalancingMode.Off)
-            throw Error(NodeErrorCode.FailedPrecondition,
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
                 "balancing cannot be resumed, because it has never been enabled; run kvctl cluster balance --enable");
         var mode = action == V1.BalancingAction.Pause ? BalancingMode.Paused : BalancingMode.On;
         if (action == V1.BalancingAction.Enable) map.Require(ClusterFeature.Balancing);
@@ -59,6 +60,4 @@ internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
             await balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new V1.SetBalancingResponse();
     }
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

@@ -36,7 +36,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     public Task<HandOffResponse> Split(SplitRangeRequest request, RequestContext context) =>
         ServeAsync(context, request, request.RequestId, (map, id) =>
         {
-            if (request.Key.IsEmpty) throw Error(NodeErrorCode.InvalidArgument, "key: the split key must not be empty");
+            if (request.Key.IsEmpty) throw NodeException.Invalid("key: the split key must not be empty");
             if (request.TargetGroup != 0) RequireGroup(map, request.TargetGroup);
             var range = request.RangeId != 0
                 ? Find(map, request.RangeId) : ranges.Resolve(request.Keyspace, request.Key.Span, null);
@@ -85,7 +85,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     public async Task<SpreadPrefixResponse> Spread(SpreadPrefixRequest request, RequestContext context)
     {
         if (SpreadPrefixChanges.FormatProblem(request.Prefix.Span) is { } problem)
-            throw Error(NodeErrorCode.InvalidArgument, problem.Message);
+            throw NodeException.Invalid(problem.Message);
         var keyspace = ranges.Resolve(request.Keyspace, request.Prefix.Span, null).Keyspace;
         var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
         // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.
@@ -123,7 +123,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         // Report an aborted split, move or merge immediately instead of waiting for it to end, because its target group
         // may stay unavailable.
         if (handOff.Phase == HandOffPhase.Aborted)
-            throw Error(NodeErrorCode.FailedPrecondition,
+            throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"hand-off {id} was aborted, and the ranges are unchanged: {handOff.AbortReason}");
         response.Done = !map.HandOffs.Contains(handOff);
         if (response.Done) response.Ranges.Add(HandOffMessages.ResultsOf(handOff).Select(r => Errors.ToProto(r, map)));
@@ -143,22 +143,21 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
                 && map.Policies.Serves(group, map.Find(range.Keyspace)!.Placement))
             .MinBy(group => (!node.ReachesQuorumOf(map, group), map.HandOffOf(group.Id) is not null,
                 map.Ranges.Count(each => each.Group == group.Id)))?.Id
-        ?? throw Error(NodeErrorCode.FailedPrecondition,
+        ?? throw new NodeException(NodeErrorCode.FailedPrecondition,
             "a split hands one part to another group, but the cluster has only one data group"
             + (map.Groups.All(group => group.Placement.IsNone) ? "" : " with the keyspace's placement policy"));
 
     private static RangeDescriptor Find(ClusterMap map, ulong range) =>
-        map.Find(new RangeId(range)) ?? throw Error(NodeErrorCode.NotFound,
+        map.Find(new RangeId(range)) ?? throw new NodeException(NodeErrorCode.NotFound,
             $"there is no range {range}; kvctl range list shows the current ranges");
 
     private static void RequireGroup(ClusterMap map, ulong group)
     {
         if (map.Find(new GroupId(group)) is null)
-            throw Error(NodeErrorCode.NotFound, $"there is no group {group}; kvctl cluster status shows the groups");
+            throw new NodeException(NodeErrorCode.NotFound,
+                $"there is no group {group}; kvctl cluster status shows the groups");
     }
 
     private static Commands.Route RouteOf(RangeDescriptor range) =>
         new() { RangeId = range.Id.Value, Epoch = range.Epoch };
-
-    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

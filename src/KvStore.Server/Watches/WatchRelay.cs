@@ -26,8 +26,7 @@ internal static class WatchRelay
         if (context.Request.CallHeader(CallHeaders.WatchGroup) is not { } text) return null;
         return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var group)
             ? router.ReplicaOf(new GroupId(group), context)
-            : throw new NodeException(
-                new NodeError(NodeErrorCode.InvalidArgument, $"{CallHeaders.WatchGroup}: expected a group id"));
+            : throw NodeException.Invalid($"{CallHeaders.WatchGroup}: expected a group id");
     }
 
     public static async Task RunAsync(Peer target, IAsyncStreamReader<WatchRequest> requests,
@@ -45,7 +44,7 @@ internal static class WatchRelay
     public static NodeException? FailureOf(WatchResponse response) =>
         response.Updates.Select(update => update.Ended?.Error)
             .FirstOrDefault(error => error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader) is { } ended
-            ? new NodeException(new NodeError(NodeErrorCode.Unavailable, ended.Message)) : null;
+            ? new NodeException(NodeErrorCode.Unavailable, ended.Message) : null;
 
     private static void RequireServing(WatchResponse response)
     {

@@ -102,13 +102,12 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         lock (_lock)
         {
             if (create.WatchId == 0 || _watches.ContainsKey(create.WatchId))
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.InvalidArgument, create.WatchId == 0
-                        ? "watch_id: 0 is reserved; choose another number"
-                        : $"watch_id: {create.WatchId} is already in use on this stream"));
+                throw NodeException.Invalid(create.WatchId == 0
+                    ? "watch_id: 0 is reserved; choose another number"
+                    : $"watch_id: {create.WatchId} is already in use on this stream");
             if (_answers.Count >= AnswersMax)
-                throw new NodeException(new NodeError(NodeErrorCode.ResourceExhausted,
-                    $"the client has not read {AnswersMax} responses of this stream; read them first"));
+                throw new NodeException(NodeErrorCode.ResourceExhausted,
+                    $"the client has not read {AnswersMax} responses of this stream; read them first");
             if (_watches.Count >= WatchesMax)
             {
                 _answers.Enqueue(
@@ -322,7 +321,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
     private WatchQuery Query(WatchCreate create)
     {
         if (!create.Key.IsEmpty && !(create.Start.IsEmpty && create.End.IsEmpty))
-            throw Bad("key: cannot be combined with start or end");
+            throw NodeException.Invalid("key: cannot be combined with start or end");
         var first = create.Key.IsEmpty ? create.Start : create.Key;
         var range = create.Route is { } route
             ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(create.Keyspace, first.Span, null);
@@ -334,7 +333,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         var kinds = (create.NoPuts ? WatchKinds.None : WatchKinds.Puts)
             | (create.NoDeletes ? WatchKinds.None : WatchKinds.Deletes);
         if (create.Route is null && end.IsEmpty && !range.End.IsEmpty)
-            throw Bad(
+            throw NodeException.Invalid(
                 $"end: the interval crosses the boundary of range {range.Id}; create one watch per range, as listed by "
                 + "Cluster.GetMap");
         return new WatchQuery(new RangeRoute(range.Id, range.Epoch), start, end,
@@ -348,8 +347,6 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
     private static void Check(string name, ByteString key, bool isEtcd)
     {
         var limit = RequestLimits.LongestKeyRead(isEtcd);
-        if (key.Length > limit + 1) throw Bad($"{name}: {key.Length} bytes; the limit is {limit}");
+        if (key.Length > limit + 1) throw NodeException.Invalid($"{name}: {key.Length} bytes; the limit is {limit}");
     }
-
-    private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

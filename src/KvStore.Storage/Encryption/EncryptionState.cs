@@ -7,7 +7,4 @@ namespace KvStore.Storage.Encryption;
 /// <param name="OutdatedBytes">The size of the files that do not have the current key, including plaintext.</param>
 /// <param name="NeedsRewrite">Whether any file may have an earlier key.</param>
 public sealed record EncryptionState(string KeyId, bool IsEnabled, long PlaintextBytes, long OutdatedBytes,
-    bool NeedsRewrite)
-{
-    public static EncryptionState Off { get; } = new("", IsEnabled: false, 0, 0, NeedsRewrite: false);
-}
+    bool NeedsRewrite);

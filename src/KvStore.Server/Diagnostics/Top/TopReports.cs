@@ -33,20 +33,23 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
 
     private TopKeyFilter FilterOf(TopRequest request, KeyVisibilityFilter names)
     {
-        if (!Enum.IsDefined(request.Order)) throw Invalid($"order: {(int)request.Order} is not known to this node");
-        if (request.Limit > TopLists.LimitMax) throw Invalid($"limit: must be at most {TopLists.LimitMax}");
-        if (request.Depth > DepthMax) throw Invalid($"depth: must be at most {DepthMax}");
+        if (!Enum.IsDefined(request.Order))
+            throw NodeException.Invalid($"order: {(int)request.Order} is not known to this node");
+        if (request.Limit > TopLists.LimitMax)
+            throw NodeException.Invalid($"limit: must be at most {TopLists.LimitMax}");
+        if (request.Depth > DepthMax) throw NodeException.Invalid($"depth: must be at most {DepthMax}");
         if (request.WindowMs > Sampler.WindowMax.TotalMilliseconds)
-            throw Invalid($"window: must be at most {Sampler.WindowMax.TotalSeconds} s");
+            throw NodeException.Invalid($"window: must be at most {Sampler.WindowMax.TotalSeconds} s");
         if (request.Prefix.Length > TruncatedKey.HeadBytesMax)
-            throw Invalid($"prefix: {request.Prefix.Length} bytes; the limit is {TruncatedKey.HeadBytesMax}");
+            throw NodeException.Invalid(
+                $"prefix: {request.Prefix.Length} bytes; the limit is {TruncatedKey.HeadBytesMax}");
         var depth = (int)Math.Max(1, request.Depth);
         if (request is { Keyspace.Length: 0, Prefix.IsEmpty: true })
             return new TopKeyFilter(null, ByteString.Empty, depth);
 
         var name = RangeResolver.OrDefault(request.Keyspace);
         var keyspace = node.Map?.FindKeyspace(name)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
+            ?? throw new NodeException(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist");
         // A prefix filter requires read permission. Otherwise a caller could reconstruct a hidden key byte by byte, by
         // testing which prefixes include its row.
         if (!request.Prefix.IsEmpty && names.CheckPrefix(name, request.Prefix) is { } refusal)
@@ -98,7 +101,4 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         IEnumerable<CallerRates> Callers(RateAggregator<string> tally) =>
             tally.Greatest(order, limit).Select(each => new CallerRates { Name = each.Row, Rates = each.Rates });
     }
-
-    private static NodeException Invalid(string message) =>
-        new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

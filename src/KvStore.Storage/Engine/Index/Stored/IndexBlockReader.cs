@@ -43,14 +43,5 @@ internal ref struct IndexBlockReader(ReadOnlySpan<byte> block)
         return (value >> 1) ^ (0 - (value & 1));
     }
 
-    private ulong Read()
-    {
-        ulong value = 0;
-        for (var shift = 0; ; shift += 7)
-        {
-            var next = _block[_position++];
-            value |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80) return value;
-        }
-    }
+    private ulong Read() => Paging.Varint.Read(_block, ref _position);
 }
