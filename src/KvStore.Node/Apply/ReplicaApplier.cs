@@ -63,7 +63,6 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     public CheckpointScheduler Checkpoint { get; } = new(store, services);
     public GroupStore Store => _store;
     public GroupStateMachine Machine => _machine;
-    public string? Alarm => _hashes.Alarm;
 
     public void Do(ApplyJob job)
     {

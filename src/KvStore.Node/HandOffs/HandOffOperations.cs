@@ -58,11 +58,4 @@ public sealed class HandOffOperations
 
     /// <summary>Returns the progress of a hand-off that this node is driving, and otherwise null.</summary>
     public CopyProgress? ProgressOf(ulong id) => _leaders.ProgressOf(id);
-
-    /// <summary>
-    /// Waits briefly for a newer cluster map after a group has rejected a request that was routed with the outdated
-    /// map. Returns false if the caller should give up instead of routing the request again.
-    /// </summary>
-    internal Task<bool> AwaitNewerMapAsync(ClusterMap outdated, MonotonicTime deadline) =>
-        _services.Waits.AwaitNewerMapAsync(() => Map, outdated, deadline);
 }

@@ -24,8 +24,6 @@ internal sealed class CallRecorder(SlowCalls slow, ITimeSource time)
     /// </summary>
     public Sampler LockWaits { get; } = new(time.Now);
 
-    public SlowCalls Slow => slow;
-
     public MonotonicTime Now => time.Now;
 
     /// <summary>Starts to record a call that has just arrived.</summary>

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
-using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -44,10 +43,6 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     /// release their locks, whether it commits or aborts.
     /// </summary>
     public static bool HasCommitRecord(in CommandResult decided) => decided.CommitSecond is not null;
-
-    /// <summary>The leases that the group must know before it applies the command.</summary>
-    public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
-        ParticipantPlan.LeasesOf(ParticipantExecutor.Parse(command).SelectMany(AccessedKeys.AllOf));
 
     /// <summary>
     /// Builds the command that prepares a part. All earlier parts must have been prepared. The command may be repeated.

@@ -4,6 +4,5 @@ namespace KvStore.Storage.Engine;
 public sealed class CompactedException(Revision asked, Revision compacted)
     : Exception($"revision {asked} has been compacted; the oldest available is {compacted}")
 {
-    public Revision Asked { get; } = asked;
     public Revision Compacted { get; } = compacted;
 }

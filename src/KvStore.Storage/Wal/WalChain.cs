@@ -24,7 +24,6 @@ internal sealed class WalChain
     public List<SegmentScan> Stale { get; }
     public SegmentScan Newest => Live[^1];
     public ulong LastSequence => Live.Count == 0 ? 0 : Newest.LastSequence;
-    public ulong Floor => Newest.Batches[^1].Header.Floor;
 
     /// <param name="scans">All segment files.</param>
     /// <param name="sequenceSynced">The newest batch that was synced according to the votes file, or 0 if it records

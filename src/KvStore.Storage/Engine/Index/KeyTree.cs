@@ -16,7 +16,6 @@ internal sealed class KeyTree(IKeySource keys)
     /// <summary>The leaf that <see cref="Locate"/> found last. It is always part of the current tree.</summary>
     private Leaf? _recent;
 
-    public int Count => _count;
     public int Leaves => _leaves;
 
     /// <summary>
