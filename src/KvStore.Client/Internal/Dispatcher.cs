@@ -465,7 +465,7 @@ internal sealed class Dispatcher
         using var deferred = CompletionQueue.Defer();
         var now = Now;
         var pending = false;
-        foreach (var connection in Connections.Made) pending |= connection.Sender.Sweep(now);
+        foreach (var connection in Connections.Made) pending |= connection.Sweep(now);
         pending |= _sessions.TakeExpired(now, _swept);
         pending |= _retries.TakeExpired(now, _swept);
         foreach (var operation in _swept) Expire(operation, TimeoutPhase.Waiting);

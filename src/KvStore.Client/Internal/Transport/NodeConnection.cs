@@ -97,9 +97,13 @@ internal sealed class NodeConnection
         }
     }
 
+    /// <inheritdoc cref="IOperationSender.Sweep"/>
+    public bool Sweep(long now) => Sender.Sweep(now) | (Sender != ForwardingSender && ForwardingSender.Sweep(now));
+
     public void Close()
     {
         Sender.Close();
+        ForwardingSender.Close();
         Watches.Close();
         _channel?.Dispose();
     }

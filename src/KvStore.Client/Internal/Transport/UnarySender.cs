@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
@@ -18,22 +19,61 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds) + (isBulk ? BulkPauseMax : default),
             dispatcher.Time);
 
-    public void Enqueue(Operation operation) => _ = SendAsync(operation);
+    /// <summary>
+    /// Each group has a window, so that a group without a quorum delays no other. Bulk writes have none, because the
+    /// node paces them, and neither has the client of a single HTTP request.
+    /// </summary>
+    private ConcurrentDictionary<ulong, WriteWindow>? _windows;
+
+    public void Enqueue(Operation operation)
+    {
+        var window = !operation.IsWrite || isBulk || dispatcher.Connections.Only is not null ? null
+            : LazyInitializer.EnsureInitialized(ref _windows, static () => [])
+                .GetOrAdd(operation.Route!.Group.GroupId, static _ => new WriteWindow());
+        if (window is null || window.TryEnter(operation, dispatcher.Now)) _ = SendAsync(operation, window);
+    }
 
     public void Flush()
     {
     }
 
-    public bool Sweep(long now) => false;
+    public bool Sweep(long now)
+    {
+        if (_windows is null) return false;
+        var (pending, taken) = (false, new List<Operation>());
+        foreach (var (_, window) in _windows) pending |= window.TakeExpired(now, taken);
+        foreach (var write in taken) dispatcher.Expire(write, TimeoutPhase.Waiting);
+        taken.Clear();
+        // The waiting writes are routed again, because each would otherwise spend an attempt on a frozen node.
+        foreach (var (_, window) in _windows) window.TakeStalled(now, dispatcher.AttemptTicks, taken);
+        if (taken.Count > 0) _ = dispatcher.Topology.RefreshAsync();
+        foreach (var write in taken) dispatcher.Dispatch(write);
+        return pending;
+    }
 
     public void Close()
     {
+        if (_windows is null) return;
+        var left = new List<Operation>();
+        foreach (var (_, window) in _windows) window.TakeExpired(long.MaxValue, left);
+        foreach (var write in left) dispatcher.OnFailure(write, Dispatcher.Disposed);
     }
 
-    private async Task SendAsync(Operation operation)
+    private void Leave(WriteWindow? window, AttemptResult result)
     {
+        window?.Leave(result, dispatcher.Now);
+        // An attempt can fail synchronously, so sending on this thread could recurse once per waiting write.
+        while (window?.Admit() is { } write)
+            ThreadPool.UnsafeQueueUserWorkItem(static next => _ = next.Sender.SendAsync(next.write, next.window),
+                (Sender: this, write, window), preferLocal: false);
+    }
+
+    private async Task SendAsync(Operation operation, WriteWindow? window)
+    {
+        var result = AttemptResult.Failed;
         if (operation.IsClaimed)
         {
+            Leave(window, result);
             operation.Release();
             return;
         }
@@ -47,7 +87,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
             options = OptionsOf(operation, now);
             var call = Call(operation, options);
             await call.ConfigureAwait(false);
-            _limit.Completed(now);
+            result = _limit.Completed(now);
             Take(operation, call);
             connection.Works();
         }
@@ -63,6 +103,10 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
             or ObjectDisposedException or OperationCanceledException)
         {
             failure = FailureReader.Read(e, connection.Address);
+        }
+        finally
+        {
+            Leave(window, result);
         }
         if (failure is not null)
         {

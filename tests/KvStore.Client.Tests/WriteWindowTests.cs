@@ -1,0 +1,64 @@
+using KvStore.Client.Internal.Transport;
+using KvStore.Client.Tests.Fakes;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Client.Tests;
+
+/// <summary>Each test begins with a full window of unary writes that their node never answers.</summary>
+public sealed class WriteWindowTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Attempt = TimeSpan.FromHours(1);
+
+    private readonly ClientClock _clock = new();
+    private FakeCluster _cluster = null!;
+    private KvClient _client = null!;
+    private Task _unanswered = null!;
+
+    public async Task InitializeAsync()
+    {
+        _cluster = await FakeCluster.StartAsync();
+        _cluster.State.Lead(2, 1);
+        _client = await _cluster.ConnectAsync(KvTransport.Unary,
+            o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (_clock, Attempt, 20 * Attempt));
+        await _client.PutAsync("a", "0");
+        _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, WriteWindow.SizeMin)]);
+        _unanswered = IncrementAsync(WriteWindow.SizeMin);
+        await Patiently.UntilAsync(() => _cluster.Node(1).Silenced.CurrentCount == WriteWindow.SizeMin, "all arrive");
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _unanswered.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _cluster.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_further_write_expires_unsent_while_reads_and_other_groups_continue()
+    {
+        var waiting = _client.PutAsync("a", "1", new KvWriteOptions { Timeout = Attempt / 4 }).AsTask();
+        await _client.PutAsync("h", "1").AsTask().WaitAsync(Patiently.Limit);
+        Assert.Equal("0", (await _client.GetAsync("a").AsTask().WaitAsync(Patiently.Limit))?.ValueText);
+
+        _clock.Advance(Attempt / 2);
+
+        var error = await Assert.ThrowsAnyAsync<KvException>(() => waiting.WaitAsync(Patiently.Limit));
+        Assert.Equal(KvOutcome.NotApplied, error.Outcome);
+    }
+
+    [Fact]
+    public async Task Waiting_writes_leave_a_frozen_node_without_an_attempt_there()
+    {
+        var (before, waiting) = (_cluster.Node(1).Operations, IncrementAsync(300));
+        _cluster.State.Lead(1, 3);
+        await _client.Cluster.MapAsync();
+
+        _clock.Advance(Attempt * 1.5);
+
+        await waiting.WaitAsync(Patiently.Limit);
+        Assert.Equal((before, "300"), (_cluster.Node(1).Operations, await _client.GetStringAsync("a")));
+    }
+
+    private Task IncrementAsync(int times) =>
+        Task.WhenAll(Enumerable.Range(0, times).Select(async _ => { await _client.IncrementAsync("a"); }));
+}
