@@ -23,8 +23,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// <summary>False until a watch without a start revision is established.</summary>
     private bool _hasRevision = revision is not null;
     private bool _followsFailure;
-    /// <summary>The node that the next attempt avoids because it has stopped sending updates, or 0.</summary>
-    private ulong _unresponsiveNode;
+    /// <summary>The node that the next attempt avoids because the last attempt has failed there, or 0.</summary>
+    private ulong _failedNode;
     /// <summary>Whether other parts watch keys of the same range, as they do after a merge.</summary>
     private bool _sharesRange;
     /// <summary>The last buffered item, if it is a bookmark.</summary>
@@ -208,15 +208,17 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             session.Parts.Split(this,
                 new RangeWatch(session, dispatcher, rest, _hasRevision ? Revision : null) { IsInitial = IsOpening });
         }
-        var place = PlaceOf(route, attempts, _unresponsiveNode);
-        _unresponsiveNode = 0;
+        var place = PlaceOf(route, attempts, _failedNode);
+        _failedNode = 0;
         return place;
     }
 
     private WatchRoute? PlaceOf(RangeRoute route, int attempts, ulong avoidedNode = 0)
     {
         var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
-        if (node == avoidedNode && node != 0) node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + 1);
+        // The first choice is the leader, which can also be the next replica in the ranking.
+        for (var skipped = 1; skipped <= 2 && node == avoidedNode && node != 0; skipped++)
+            node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + skipped);
         return dispatcher.Paths.To(route.Group, node, attempts) is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
@@ -230,6 +232,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             while (true)
             {
                 var outcome = await AwaitOutcomeAsync(attempt, cancellationToken).ConfigureAwait(false);
+                if (outcome.Failure?.Code is ErrorCode.Unavailable or ErrorCode.DeadlineExceeded)
+                    _failedNode = attempt.Place.Node;
                 if (outcome.Successor is null) return outcome;
                 attempt = attempt.Close()!;
             }
@@ -263,7 +267,6 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
                     $"{attempt.Place.Connection.Address}: the watch received no update for "
                     + $"{FailureTranslation.Seconds(limit)}");
                 attempt.CloseSilentRelay(limit, silence);
-                _unresponsiveNode = attempt.Place.Node;
                 return new WatchOutcome(silence);
             }
         }
