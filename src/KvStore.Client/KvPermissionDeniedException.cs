@@ -11,4 +11,7 @@ public sealed class KvPermissionDeniedException : KvException
 
     /// <inheritdoc/>
     public override bool IsTransient => false;
+
+    /// <summary>Whether the caller was authenticated, so that a new token would not help.</summary>
+    internal bool IsDeniedByRole => Reported?.Code == Protocol.V1.ErrorCode.PermissionDenied;
 }

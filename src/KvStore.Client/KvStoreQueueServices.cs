@@ -49,7 +49,8 @@ public static class KvStoreQueueServices
     /// <summary>
     /// Adds a hosted service that defines the jobs of <see cref="KvSchedulerWorkerOptions.Schedule"/>, and then passes
     /// the due occurrences of all jobs of a scheduler to a handler. Each attempt has its own service scope and handler.
-    /// An unreachable cluster neither prevents the host from starting nor stops it.
+    /// An unreachable cluster neither prevents the host from starting nor stops it. A definition that is invalid or not
+    /// permitted fails the service, which by default stops the host.
     /// </summary>
     /// <param name="services">The service collection, which also needs an <see cref="IKvClient"/>.</param>
     /// <param name="scheduler">The scheduler's name, 1 to 500 bytes without <c>/</c>.</param>

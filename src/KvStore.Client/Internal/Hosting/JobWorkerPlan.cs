@@ -10,6 +10,6 @@ namespace KvStore.Client.Internal.Hosting;
 internal sealed record JobWorkerPlan<TJob>(string Kind, string Name, string Category, int Concurrency,
     Func<CancellationToken, Task<TJob>> Take, Func<IServiceProvider, Func<TJob, CancellationToken, Task>> Handler)
 {
-    /// <summary>Runs before the first job is taken, and again until it succeeds.</summary>
+    /// <summary>Runs before the first job is taken, and again until it succeeds or fails permanently.</summary>
     public Func<CancellationToken, Task> Prepare { get; init; } = _ => Task.CompletedTask;
 }

@@ -17,16 +17,25 @@ internal sealed class JobWorkerService<TJob>(JobWorkerPlan<TJob> plan, IKvClient
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await RetryAsync(plan.Prepare, stoppingToken).ConfigureAwait(false);
+        await RetryAsync(plan.Prepare, IsPermanent, stoppingToken).ConfigureAwait(false);
         await Task.WhenAll(Enumerable.Range(0, plan.Concurrency).Select(async _ =>
         {
             while (!stoppingToken.IsCancellationRequested)
-                await RetryAsync(WorkAsync, stoppingToken).ConfigureAwait(false);
+                await RetryAsync(WorkAsync, static _ => false, stoppingToken).ConfigureAwait(false);
         })).ConfigureAwait(false);
     }
 
-    /// <summary>Repeats a step until it succeeds or the host stops.</summary>
-    private async Task RetryAsync(Func<CancellationToken, Task> step, CancellationToken stoppingToken)
+    /// <summary>
+    /// Whether a definition needs a change of the program, its role or the stored job. Other refusals pass, such as
+    /// those of a standby, a full disk or a keyspace that has yet to be created.
+    /// </summary>
+    private static bool IsPermanent(Exception error) => error is KvInvalidArgumentException
+        or KvPermissionDeniedException { IsDeniedByRole: true }
+        or KvPreconditionFailedException { Reason: KvErrorReason.None };
+
+    /// <summary>Repeats a step until it succeeds, its error is fatal, or the host stops.</summary>
+    private async Task RetryAsync(Func<CancellationToken, Task> step, Func<Exception, bool> isFatal,
+        CancellationToken stoppingToken)
     {
         for (var failures = 0; !stoppingToken.IsCancellationRequested;)
         {
@@ -39,7 +48,7 @@ internal sealed class JobWorkerService<TJob>(JobWorkerPlan<TJob> plan, IKvClient
             {
                 return;
             }
-            catch (Exception e)
+            catch (Exception e) when (!isFatal(e))
             {
                 JobWorkerLogMessages.CallFailed(_log, plan.Kind, plan.Name, e);
                 await Task.Delay(_environment.PauseAfter(e, failures++), _environment.Time, stoppingToken)
