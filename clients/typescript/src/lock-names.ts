@@ -2,15 +2,10 @@ import { KvError } from "./error.js";
 import type { ClientOptions } from "./options.js";
 import type { Transport } from "./transport.js";
 
-/** A keyspace can be dropped and created again with another setting, and its clients must then agree on the names. */
-const settingLifetimeMs = 5000;
-
 /** Finds the names that a client's locks have in the cluster, and warns once if the scope may surprise. */
 export class LockNames {
   readonly #transport: Transport;
   readonly #scope: ClientOptions["lockScope"];
-  #ownsLocks = false;
-  #knownUntil = 0;
   #hasWarned = false;
 
   constructor(transport: Transport, scope: ClientOptions["lockScope"]) {
@@ -24,19 +19,9 @@ export class LockNames {
 
   /** Appends the keyspace to a result of `Transport.lockName`, unless the keyspace shares its locks. */
   async resolve(name: string, signal: AbortSignal | undefined): Promise<string> {
-    const { keyspace, keyspaceName } = this.#transport;
+    const { keyspaceName } = this.#transport;
     if (keyspaceName === "default") return name;
-    if (!this.isScopedByClient && performance.now() >= this.#knownUntil) {
-      try {
-        const call = { operation: "keyspace.describe", method: "GET", path: `${keyspace}/settings`, signal };
-        this.#ownsLocks = (await this.#transport.json<{ ownLocks: boolean }>(call)).ownLocks;
-        this.#knownUntil = performance.now() + settingLifetimeMs;
-      } catch (error) {
-        // The keyspace does not exist yet, or the node's release has no keyspaces with their own locks.
-        if (!(error instanceof KvError && error.status === 404)) throw error;
-      }
-    }
-    if (this.isScopedByClient || this.#ownsLocks) return `${name}@${keyspaceName}`;
+    if (this.isScopedByClient || await this.#ownsLocks(signal)) return `${name}@${keyspaceName}`;
     this.#warnOfSharing();
     return name;
   }
@@ -49,6 +34,20 @@ export class LockNames {
     this.#warn(`The jobs of keyspace ${keyspaceName} share their locks with other keyspaces despite `
       + "LockScope=Keyspace, because their first worker had the scope Cluster. To change that, stop all workers and "
       + "delete the key queue/NAME/jobs.lock-scope or scheduler/NAME/lock-scope.");
+  }
+
+  /** Asks a node each time, because a keyspace can be dropped and created again with another setting. */
+  async #ownsLocks(signal: AbortSignal | undefined): Promise<boolean> {
+    const { keyspace } = this.#transport;
+    const call = { operation: "keyspace.describe", method: "GET", path: `${keyspace}/settings`, signal };
+    try {
+      return (await this.#transport.json<{ ownLocks: boolean }>(call)).ownLocks;
+    } catch (error) {
+      // The keyspace does not exist, or the node's release has no keyspaces with their own locks.
+      // A proxy's own 404 has another code.
+      if (error instanceof KvError && error.code === "NOT_FOUND") return false;
+      throw error;
+    }
   }
 
   #warnOfSharing(): void {

@@ -23,30 +23,23 @@ internal static class FeatureChecks
         CancellationToken cancellationToken) => client.Dispatcher.Topology.Supports(feature)
         ? new(true) : RefreshForAsync(client, feature, timeout, cancellationToken);
 
-    /// <summary>Refreshes the cluster map until it meets a condition, or enough nodes have shown otherwise.</summary>
-    /// <exception cref="KvException">No node returned the cluster map.</exception>
-    public static async ValueTask<bool> RefreshUntilAsync(this KvClient client, Func<bool> condition, string subject,
-        TimeSpan timeout, CancellationToken cancellationToken)
+    private static async ValueTask<bool> RefreshForAsync(KvClient client, ClusterFeature feature, TimeSpan timeout,
+        CancellationToken cancellationToken)
     {
         var dispatcher = client.Dispatcher;
         var deadline = dispatcher.DeadlineAfter(timeout);
-        for (var (maps, failures) = (0, 0); !condition() && !dispatcher.MayRefuseAfter(maps);)
+        for (var (maps, failures) = (0, 0); !dispatcher.Topology.Supports(feature) && !dispatcher.MayRefuseAfter(maps);)
         {
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             var failure = await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
             if (failure is null) maps++;
             else if (failure.IsFinal || dispatcher.Now >= deadline)
                 throw FailureTranslation.ToException(failure,
-                    $"could not check {subject}: {failure.Message}", KvOutcome.NotApplied);
+                    $"could not check the cluster version: {failure.Message}", KvOutcome.NotApplied);
             else
                 await Task.Delay(dispatcher.Pause(failures++), client.Options.TimeProvider, cancellationToken)
                     .ConfigureAwait(false);
         }
-        return condition();
+        return dispatcher.Topology.Supports(feature);
     }
-
-    /// <summary>This is a separate method, so that a supported feature allocates no closure.</summary>
-    private static ValueTask<bool> RefreshForAsync(KvClient client, ClusterFeature feature, TimeSpan timeout,
-        CancellationToken cancellationToken) => client.RefreshUntilAsync(
-        () => client.Dispatcher.Topology.Supports(feature), "the cluster version", timeout, cancellationToken);
 }

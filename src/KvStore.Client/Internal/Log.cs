@@ -84,4 +84,9 @@ internal static partial class Log
         "This worker has LockScope={Own}, but uses the scope {Recorded} that the first worker has recorded. To change "
         + "the scope, stop all workers and delete the key {Key}.")]
     public static partial void LockScopeOverridden(ILogger logger, KvLockScope own, KvLockScope recorded, string key);
+
+    [LoggerMessage(47, LogLevel.Warning,
+        "This worker may not use the key {Key}, so it follows its own LockScope, and a worker with another scope can "
+        + "hold the same job. Give its role the permission readwrite on that key.")]
+    public static partial void LockScopeDenied(ILogger logger, string key);
 }

@@ -3,13 +3,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class MaintenancePage(ThreadingHTTPServer):
-    """Answers every request with the status 200 and one page, as a proxy does during maintenance."""
+    """Answers every request with one status and one page, as a proxy does during maintenance."""
 
-    def __init__(self, content_type: str, page: bytes) -> None:
+    def __init__(self, content_type: str, page: bytes, status: int = 200) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.content_type, self.page = content_type, page
+        self.content_type, self.page, self.status = content_type, page, status
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         self.user_agents: list[str] = []
+        self.paths: list[str] = []
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def close(self) -> None:
@@ -23,7 +24,8 @@ class _Handler(BaseHTTPRequestHandler):
     def answer(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.user_agents.append(self.headers.get("User-Agent", ""))
-        self.send_response_only(200)
+        self.server.paths.append(self.path)
+        self.send_response_only(self.server.status)
         self.send_header("Content-Type", self.server.content_type)
         self.send_header("Content-Length", str(len(self.server.page)))
         # nginx tags a static file with its time and its size, in hexadecimal.

@@ -1,14 +1,15 @@
 import time
+from contextlib import closing
 from datetime import UTC, datetime
 
-from harness.cluster import PLAIN
+from harness.cluster import AUTHORITY, PASSWORD, PLAIN, SECURE
 from harness.drivers import error_of
+from harness.maintenance import MaintenancePage
 from harness.scenario import Lane, scenario
 from harness.stage import Stage
 from harness.waiting import wait_until
 
 HOUR = 3600
-LOCK_SETTING_LIFETIME = 5
 TAKE, WAIT = r"^POST \S+/take", r"^GET \S+/wait"
 LEAP_DAY = "0 3 29 2 *"
 """A schedule that is unlikely to become due during a test."""
@@ -45,16 +46,35 @@ def a_keyspace_with_its_own_locks_separates_them_for_all_clients(stage: Stage) -
     assert [line for line in staging.logs() if keyspace in line] == []
 
 
-@scenario(Lane.WAITING, lacking="dotnet")
+@scenario(Lane.SECURE, together=True)
+def a_node_that_has_missed_a_new_keyspace_reports_its_own_locks(stage: Stage) -> None:
+    """The requests wait at a paused node, so they race with its copy of the new cluster map."""
+    keyspace = f"k{stage.name}"
+    secure = {"authority": AUTHORITY, "user": "app", "password": PASSWORD, "keyspace": keyspace}
+    clients = [stage.connect(SECURE.endpoints[2:], driver, **secure) for driver in stage.drivers]
+    SECURE.kvctl("local", "pause", "3")
+    try:
+        SECURE.kvctl("keyspace", "create", keyspace, "--own-locks")
+        calls = [kv.start("lock", f"{stage.name}{kv.id}") for kv in clients]
+    finally:
+        SECURE.kvctl("local", "resume", "3")
+    assert [call.result()["lock"] for call in calls] == [f"{stage.name}{kv.id}@{keyspace}" for kv in clients]
+
+
+@scenario(lacking="dotnet")
+def the_404_of_a_proxy_does_not_decide_the_lock_scope(stage: Stage) -> None:
+    page = stage.cleanup.enter_context(closing(MaintenancePage("text/html", b"<p>No backend</p>", 404)))
+    assert error_of(stage.connect([page.endpoint], keyspace="app").lock, stage.name).code == "INTERNAL"
+    assert set(page.paths) - {"/v1/nodes"} == {"/v1/keyspaces/app/settings"}
+
+
+@scenario()
 def a_client_notices_that_its_keyspace_was_created_again_with_own_locks(stage: Stage) -> None:
-    """The .NET SDK reads the setting from its cluster map."""
     keyspace = sharing_keyspace(f"k{stage.name}")
     kv = stage.connect(keyspace=keyspace)
     assert kv.lock(stage.name)["lock"] == stage.name
-    expiry = time.monotonic() + LOCK_SETTING_LIFETIME
     PLAIN.send("POST", f"keyspaces/{keyspace}/drop", {})
     stage.kv.create_keyspace_with_own_locks(keyspace)
-    wait_until(lambda: time.monotonic() > expiry)
     assert kv.lock(f"{stage.name}l")["lock"] == f"{stage.name}l@{keyspace}"
 
 

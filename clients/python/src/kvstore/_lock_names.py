@@ -1,11 +1,7 @@
-from . import _clock
 from ._call import Call
 from ._errors import KvError
 from ._process import log
 from ._transport import Transport
-
-# A keyspace can be dropped and created again with another setting, and its clients must then agree on the lock names.
-_SETTING_LIFETIME = 5
 
 
 class LockNames:
@@ -14,25 +10,14 @@ class LockNames:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
         self._settings = transport.settings
-        self._owns_locks = False
-        self._known_until = 0.0
         self._has_warned = False
 
     async def resolve(self, name: str) -> str:
         if self._settings.keyspace == "default" or self._settings.lock_scope == "keyspace":
             return self._settings.lock_name(name)
-        if _clock.now() >= self._known_until:
-            call = Call("keyspace.describe", "GET", f"{self._transport.keyspace}/settings")
-            try:
-                self._owns_locks = (await self._transport.json(call))["ownLocks"]
-                self._known_until = _clock.after(_SETTING_LIFETIME)
-            except KvError as error:
-                # The keyspace does not exist yet, or the node's release has no keyspaces with their own locks.
-                if error.status != 404:
-                    raise
-        if not self._owns_locks:
+        if not (owns_locks := await self._owns_locks()):
             self._warn_of_sharing()
-        return self._settings.lock_name(name, owns_locks=self._owns_locks)
+        return self._settings.lock_name(name, owns_locks=owns_locks)
 
     def check_job(self, lock: str, *, is_separation_wanted: bool) -> None:
         """Warns if the lock of a job, whose name the node has chosen, is shared with other keyspaces."""
@@ -46,6 +31,18 @@ class LockNames:
             )
         else:
             self._warn_of_sharing()
+
+    async def _owns_locks(self) -> bool:
+        """Asks a node each time, because a keyspace can be dropped and created again with another setting."""
+        call = Call("keyspace.describe", "GET", f"{self._transport.keyspace}/settings")
+        try:
+            return bool((await self._transport.json(call))["ownLocks"])
+        except KvError as error:
+            # The keyspace does not exist, or the node's release has no keyspaces with their own locks.
+            # A proxy's own 404 has another code.
+            if error.code == "NOT_FOUND":
+                return False
+            raise
 
     def _warn_of_sharing(self) -> None:
         if self._settings.lock_scope is None:

@@ -154,7 +154,7 @@ internal sealed class LockCalls(KvClient client)
 
     private static KvBytes KeyOf(string name) => "lock/" + name;
 
-    private ulong GroupOf(string name) =>
+    public ulong GroupOf(string name) =>
         client.Dispatcher.Topology.Current.Find(Keyspace, KeyOf(name).Memory.Span)?.Group.GroupId ?? 0;
 
     private static KvLockDescription ToDescription(string name, DescribeLockResponse state) =>

@@ -58,13 +58,24 @@ internal static class ClusterEndpoints
         call.SendNoContent();
     }
 
+    /// <summary>
+    /// Clients use unscoped lock names after a 404, so a node that merely lags behind must not return that status.
+    /// </summary>
     public static async Task DescribeKeyspaceAsync(HttpCall call)
     {
-        var map = await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>(new()).ConfigureAwait(false);
-        var keyspace = map.Keyspaces.FirstOrDefault(each => each.Name == call.Target.Keyspace)
-            ?? throw new ProblemException(
+        if (await FindAsync().ConfigureAwait(false) is not { } keyspace)
+        {
+            // Every user may list indexes, and the node first catches up with the meta group.
+            await call.CallAsync<ListIndexesRequest, ListIndexesResponse>(new() { Keyspace = call.Target.Keyspace })
+                .ConfigureAwait(false);
+            keyspace = await FindAsync().ConfigureAwait(false) ?? throw new ProblemException(
                 new Problem(NodeErrorCode.NotFound, $"there is no keyspace '{call.Target.Keyspace}'"));
+        }
         await call.SendJsonAsync(json => json.WriteBoolean("ownLocks", keyspace.OwnLocks)).ConfigureAwait(false);
+
+        async Task<Protocol.V1.KeyspaceDescriptor?> FindAsync() =>
+            (await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>(new()).ConfigureAwait(false))
+            .Keyspaces.FirstOrDefault(each => each.Name == call.Target.Keyspace);
     }
 
     public static async Task DropKeyspaceAsync(HttpCall call)

@@ -13,11 +13,21 @@ internal static class JobLockScope
     private const string Keyspace = "keyspace", Cluster = "cluster";
 
     /// <summary>Returns the namespace of the jobs' locks, and records the client's scope if there is none.</summary>
-    public static async Task<LockNamespace> AgreeAsync(KvClient client, string key) =>
-        await LockNames.IsScopeFixedAsync(client, CancellationToken.None).ConfigureAwait(false)
-            ? LockNamespace.Of(client, KvLockScope.Keyspace)
-            : client.LockNames.Adopt(client, key, await ReadAsync(client, key).ConfigureAwait(false)
+    public static async Task<LockNamespace> AgreeAsync(KvClient client, string key)
+    {
+        if (await LockNames.IsScopeFixedAsync(client, CancellationToken.None).ConfigureAwait(false))
+            return LockNamespace.Of(client, KvLockScope.Keyspace);
+        try
+        {
+            return client.LockNames.Adopt(client, key, await ReadAsync(client, key).ConfigureAwait(false)
                 ?? await RecordAsync(client, key).ConfigureAwait(false));
+        }
+        catch (KvPermissionDeniedException e) when (e.IsDeniedByRole)
+        {
+            // A role may permit exactly the keys that release 0.6.0 used.
+            return client.LockNames.KeepOwn(client, key);
+        }
+    }
 
     /// <summary>Like <see cref="AgreeAsync"/>, but records nothing.</summary>
     public static async Task<LockNamespace> FindAsync(KvClient client, string key) => LockNamespace.Of(client,

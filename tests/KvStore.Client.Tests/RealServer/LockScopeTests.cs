@@ -1,0 +1,96 @@
+using System.Net;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using KvStore.Client.Internal;
+using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Client.Tests.RealServer;
+
+public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
+{
+    private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(1) };
+
+    private readonly string _name = $"k{Guid.NewGuid():N}";
+
+    [Fact]
+    public async Task A_node_that_lags_behind_does_not_make_a_keyspace_share_its_locks()
+    {
+        await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = true });
+        await using var client = Connect(new LaggingNode());
+        Assert.Equal($"l@{_name}", (await client.Locks.TryAcquireAsync("l", Long))?.Fence.Lock);
+    }
+
+    [Fact]
+    public async Task A_node_that_cannot_ask_the_meta_group_does_not_deny_that_a_keyspace_exists()
+    {
+        await using var nodes = await SomeNodes.StartAsync(3, 3);
+        var alone = nodes.Server(1).Node!;
+        await Patiently.UntilAsync(() => alone.Map?.ClusterVersion >= 7, "the cluster is upgraded");
+        await nodes.EndAsync(2);
+        await nodes.EndAsync(3);
+        await Patiently.UntilAsync(() => alone.LeaderOf(GroupId.Meta) != alone.Id, "the node does not lead");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+
+        using var response = await http.GetAsync(new Uri($"{nodes.Endpoints[0]}/v1/keyspaces/new/settings"));
+
+        Assert.InRange(response.StatusCode, HttpStatusCode.ServiceUnavailable, HttpStatusCode.GatewayTimeout);
+    }
+
+    [Fact]
+    public async Task A_keyspace_that_does_not_exist_shares_its_locks() =>
+        Assert.Equal(_name, (await Root.WithKeyspace(_name).Locks.TryAcquireAsync(_name, Long))?.Fence.Lock);
+
+    [Fact]
+    public async Task A_worker_whose_role_lacks_the_key_of_the_scope_still_takes_jobs()
+    {
+        await Root.Keyspaces.CreateAsync(_name);
+        await using var client = Connect(new NarrowRole());
+        var scheduler = new KvScheduler(client, _name);
+        await scheduler.ScheduleAsync("job", KvSchedule.Once(DateTimeOffset.UtcNow.AddMinutes(-1)));
+        Assert.Equal("job", (await scheduler.TryTakeAsync(Long))?.Job);
+    }
+
+    private KvClient Connect(Interceptor interceptor) => new([Endpoint],
+        new KvClientOptions { Timeout = Patiently.Limit, DefaultKeyspace = _name, Transport = KvTransport.Unary },
+        address => new InterceptedChannel(address, interceptor));
+
+    /// <summary>Omits the keyspaces from the cluster map until a call makes the node catch up.</summary>
+    private sealed class LaggingNode : Interceptor
+    {
+        private volatile bool _hasCaughtUp;
+
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        {
+            if (request is ListIndexesRequest) _hasCaughtUp = true;
+            var call = continuation(request, context);
+            return new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+            async Task<TResponse> AnswerAsync()
+            {
+                var response = await call;
+                if (response is ClusterMap map && !_hasCaughtUp) map.Keyspaces.Clear();
+                return response;
+            }
+        }
+    }
+
+    private sealed class NarrowRole : Interceptor
+    {
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation) =>
+            request is GetRequest get && get.Key.Span.EndsWith("lock-scope"u8)
+                ? throw new RpcException(new Status(StatusCode.PermissionDenied, ""), new Metadata
+                {
+                    { FailureReader.ErrorTrailer, new Error { Code = ErrorCode.PermissionDenied }.ToByteArray() },
+                })
+                : continuation(request, context);
+    }
+}
