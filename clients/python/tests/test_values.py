@@ -93,15 +93,32 @@ class Offer(pydantic.BaseModel):
 
 
 def test_pydantic_follows_the_record_contract_at_any_depth() -> None:
-    codec = kvstore.JsonCodec()
+    codec = kvstore.JsonCodec(decimal_numbers=True)
     text = '{"prices":{"a":[19.90,"19.90"]},"rates":[0.10],"terms":[{"length":"%s"}],"label":"1.0"}'
     assert codec.encode(codec.decode((text % "30.00:00:00").encode(), Offer)).decode() == text % "P30D"
+
+
+class Bill(pydantic.BaseModel):
+    total: Decimal
+
+
+def test_a_decimal_of_pydantic_is_text_by_default() -> None:
+    assert kvstore.JsonCodec().encode(Bill(total=Decimal("19.90"))) == b'{"total":"19.90"}'
+
+
+@pytest.mark.parametrize("record", ['{"total":%s}', '{"total":"%s"}'])
+def test_an_edit_keeps_the_stored_form_of_a_decimal(kv: kvstore.Client, name: str, record: str) -> None:
+    kv.put(name, record % "19.90")
+    kv.edit_json(name, lambda bill: Bill(total=bill.total * 2), model=Bill)
+    assert kv.get_json(name) == json.loads(record % "39.80")
 
 
 def test_an_edit_refuses_a_result_that_is_not_the_record(kv: kvstore.Client, name: str) -> None:
     kv.put_json(name, ORDER)
     with pytest.raises(TypeError, match="an instance of Order"):
         kv.edit_json(name, lambda order: cast(Any, order).colours.pop(), model=Order)
+    with pytest.raises(TypeError, match="an instance of dict"):
+        kv.edit_json(name, lambda order: order.pop("colours"), model=dict[str, Any])
 
 
 def test_merge_patches_that_have_no_common_form_are_refused(kv: kvstore.Client, name: str) -> None:

@@ -89,8 +89,10 @@ function convert(value: unknown, expected: string | undefined): unknown {
     return BigInt(`${value as number}`);
   if (expected === "Decimal" && ["number", "bigint"].includes(typeof value)) return new Decimal(`${value as number}`);
   const match = expected === "date" && typeof value === "string" ? time.exec(value) : null;
+  // `Date` would turn February 30 into a day of March.
+  if (!match || new Date(match[0].slice(0, 10)).getUTCDate() !== Number(match[0].slice(8, 10))) return undefined;
   // A time without an offset is UTC, as it is for an index.
-  return match ? new Date(match[1] && !match[3] ? `${match[0]}Z` : match[0]) : undefined;
+  return new Date(match[1] && !match[3] ? `${match[0]}Z` : match[0]);
 }
 
 function sortedJson(value: unknown): string {

@@ -57,9 +57,9 @@ class Connection:
         # The SDK of release 0.5.0 always uses the endpoints in their order.
         if "spread" in inspect.signature(kvstore.aio.Client).parameters:
             options["spread"] = False
-        # The SDKs before release 0.7.0 lack this option.
+        # The SDKs before release 0.7.0 lack these options.
         if hasattr(self.client_type, "edit_json"):
-            options["codec"] = kvstore.JsonCodec(camel_case=True)
+            options["codec"] = kvstore.JsonCodec(camel_case=True, decimal_numbers=True)
         options["tls"] = authority and ssl.create_default_context(cafile=authority)
         options["credentials"] = user and (user, password)
         self.kv = self.client_type(endpoints, **{name: value for name, value in options.items() if value is not None})

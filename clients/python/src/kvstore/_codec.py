@@ -3,7 +3,7 @@
 import json
 from typing import Any, Protocol, TypeVar, overload
 
-from ._json import Naming, dumps, loads, loads_exactly, to_camel_case
+from ._json import DEFAULT_STYLE, Style, dumps, loads, loads_exactly, to_camel_case
 from ._models import convert
 
 T = TypeVar("T")
@@ -24,18 +24,20 @@ class JsonCodec:
     Args:
         camel_case: Stores the field `due_date` of a dataclass as `dueDate`, as .NET does. A pydantic model needs
             `alias_generator=to_camel` instead.
+        decimal_numbers: Stores the `Decimal` of a pydantic model as a JSON number, as .NET does, instead of as text.
+            Any other `Decimal` is always a number.
     """
 
-    _naming: Naming = str
+    _style = DEFAULT_STYLE
 
-    def __init__(self, *, camel_case: bool = False) -> None:
-        self._naming = to_camel_case if camel_case else str
+    def __init__(self, *, camel_case: bool = False, decimal_numbers: bool = False) -> None:
+        self._style = Style(to_camel_case if camel_case else str, decimal_numbers)
 
     def encode(self, value: Any) -> bytes:
-        return dumps(value, self._naming)
+        return dumps(value, self._style)
 
     def decode(self, data: bytes, model: Any) -> Any:
-        return loads(data) if model is None else convert(loads_exactly(data), model, self._naming)
+        return loads(data) if model is None else convert(loads_exactly(data), model, self._style.naming)
 
 
 DEFAULT_CODEC: Codec = JsonCodec()

@@ -1,9 +1,12 @@
 """Applies the changes that a program has made to its model of a record, and keeps the rest of the record."""
 
+import re
 from collections import Counter, defaultdict, deque
 from typing import Any
 
-from ._json import dumps, loads_exactly
+from ._json import ExactFloat, dumps, loads_exactly
+
+_NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?")
 
 
 def apply_edit(stored: bytes, before: bytes, after: bytes) -> bytes:
@@ -23,6 +26,9 @@ def _merge(stored: Any, before: Any, after: Any) -> Any:
             }
         case _ if dumps(before) == dumps(after):
             return stored
+        case (int() | float(), str(), str()) if _NUMBER.fullmatch(before) and _NUMBER.fullmatch(after):
+            # pydantic writes a decimal as text by default, which an index on the number would refuse.
+            return ExactFloat(after)
         case (list(), list(), list()) if len(stored) == len(before):
             return _merge_items(stored, before, after)
     return after

@@ -18,6 +18,17 @@ Naming = Callable[[str], str]
 """Returns the JSON name of a dataclass's field."""
 
 
+@dataclasses.dataclass(frozen=True)
+class Style:
+    """The options of `JsonCodec`."""
+
+    naming: Naming = str
+    decimal_numbers: bool = False
+
+
+DEFAULT_STYLE = Style()
+
+
 class ExactFloat(float):
     """A JSON number that keeps its digits."""
 
@@ -41,8 +52,8 @@ def loads_exactly(data: bytes) -> Any:
     return json.loads(data, parse_float=ExactFloat)
 
 
-def dumps(value: object, naming: Naming = str) -> bytes:
-    text = _encode(value) if _has_only_builtin_types(value) else _write(value, naming)
+def dumps(value: object, style: Style = DEFAULT_STYLE) -> bytes:
+    text = _encode(value) if _has_only_builtin_types(value) else _write(value, style)
     # An unpaired surrogate has no UTF-8 form, and its backslash escape is valid JSON.
     return text.encode(errors="backslashreplace")
 
@@ -66,7 +77,7 @@ def _has_only_builtin_types(value: Any) -> bool:
     return True
 
 
-def _write(value: object, naming: Naming = str) -> str:
+def _write(value: object, style: Style = DEFAULT_STYLE) -> str:
     match value:
         case ExactFloat():
             return value.text
@@ -75,11 +86,11 @@ def _write(value: object, naming: Naming = str) -> str:
         case None | str() | int() | float():
             return _encode(value)
         case Mapping():
-            members = (f"{_write_name(name)}:{_write(member, naming)}" for name, member in value.items())
+            members = (f"{_write_name(name)}:{_write(member, style)}" for name, member in value.items())
             return "{" + ",".join(members) + "}"
         case list() | tuple():
-            return "[" + ",".join(_write(item, naming) for item in value) + "]"
-    return _write(_simplify(value, naming), naming)
+            return "[" + ",".join(_write(item, style) for item in value) + "]"
+    return _write(_simplify(value, style), style)
 
 
 def _write_name(name: object) -> str:
@@ -89,7 +100,7 @@ def _write_name(name: object) -> str:
     return text if text[0] == '"' else f'"{text}"'
 
 
-def _simplify(value: Any, naming: Naming = str) -> object:
+def _simplify(value: Any, style: Style = DEFAULT_STYLE) -> object:
     """Returns the JSON form of another type. Bytes become base64, as they do in .NET's serializer."""
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
@@ -104,14 +115,16 @@ def _simplify(value: Any, naming: Naming = str) -> object:
     if isinstance(value, set | frozenset):
         return list(value)
     if serializer := getattr(type(value), "__pydantic_serializer__", None):
-        return _simplify_model(value, serializer)
+        return _simplify_model(value, serializer, style)
     if dataclasses.is_dataclass(type(value)):
-        return {naming(field.name): getattr(value, field.name) for field in dataclasses.fields(value)}
+        return {style.naming(field.name): getattr(value, field.name) for field in dataclasses.fields(value)}
     raise TypeError(f"A value of type {type(value).__name__} has no JSON form. Convert it, or give the client a codec.")
 
 
-def _simplify_model(model: object, serializer: Any) -> object:
+def _simplify_model(model: object, serializer: Any, style: Style) -> object:
     plain = serializer.to_python(model, mode="json", by_alias=True, round_trip=True)
+    if not style.decimal_numbers:
+        return plain
     try:
         typed = serializer.to_python(model, by_alias=True, round_trip=True, warnings=False)
     except TypeError:

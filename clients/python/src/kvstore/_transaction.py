@@ -106,8 +106,9 @@ class Transaction(JsonReader):
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError("The function of edit_json must not be async.")
-        if type(value) is model and not isinstance(value, Number) and not isinstance(result, (model, NoneType)):
-            raise TypeError(f"The function of edit_json must return an instance of {model.__name__}, or None.")
+        kind = type(value)
+        if kind in (model, dict, list) and not isinstance(value, Number) and not isinstance(result, (kind, NoneType)):
+            raise TypeError(f"The function of edit_json must return an instance of {kind.__name__}, or None.")
         value = value if result is None else result
         self.put(key, apply_edit(entry.value, before, encode(value)), keep_ttl=not entry.lease, lease=entry.lease)
         return value
