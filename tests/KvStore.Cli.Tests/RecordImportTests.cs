@@ -113,6 +113,14 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
         AssertRefused(await ImportAsync(Encoding.Latin1.GetBytes(text), "--key {id}"), cause);
 
     [Fact]
+    public async Task A_row_that_looks_like_a_sum_is_reported()
+    {
+        var run = await ImportAsync("id,amount\nTotal Ltd,1\nb,2\nTotal,3\n", "--key {id}");
+        Assert.Equal((0, "3\n"), (run.ExitCode, run.Output));
+        Assert.StartsWith("kvctl: line 4 starts with 'Total'", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_truncated_gzip_file_is_refused() =>
         AssertRefused(await ImportAsync(Gzip("id\n1\n2\n"u8.ToArray())[..^9], "--key {id}"), "truncated or corrupt");
 

@@ -2,23 +2,27 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.RegularExpressions;
 using nietras.SeparatedValues;
 
 namespace KvStore.Cli.Exchange.Csv;
 
 /// <summary>Reads each row of a CSV file as a JSON object whose fields are the columns.</summary>
-/// <param name="inform">Receives a notice about lines that are skipped.</param>
-internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Action<string> inform)
+/// <param name="inform">Receives a notice about lines that are skipped or suspicious.</param>
+internal sealed partial class CsvRecordReader(KeyTemplate key, CsvOptions options, Action<string> inform)
 {
     /// <summary>
     /// Marks invalid bytes, so that the error can name their row. Unicode reserves this code point for internal use.
     /// </summary>
     private const string Undecodable = "\uFFFF";
 
+    private const int TotalsReportedMax = 10;
+
     public static readonly Encoding Decoding = Encoding.GetEncoding(Encoding.UTF8.CodePage,
         EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Undecodable));
 
     private readonly CellConverter _cells = new(options);
+    private int _totals;
 
     public static bool IsUndecodable(string text) => text.Contains(Undecodable, StringComparison.Ordinal);
 
@@ -93,13 +97,27 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
                     : $"Complete or remove the row, which starts with '{Excerpt.Of(row[0].Text)}'"));
         try
         {
-            return key.EntryOf(RecordOf(row, header), line);
+            var entry = key.EntryOf(RecordOf(row, header), line);
+            ReportTotal(row, line);
+            return entry;
         }
         catch (FormatException e)
         {
             throw Bad(line, e.Message);
         }
     }
+
+    /// <summary>The row is not skipped, because a customer or a product can have the name Total too.</summary>
+    private void ReportTotal(CsvCell[] row, long line)
+    {
+        var label = Array.Find(row, cell => !IsBlank(cell)).Text.Trim();
+        if (TotalLabel().IsMatch(label) && ++_totals <= TotalsReportedMax)
+            inform($"line {line} starts with '{label}', and is imported as a record. If it is a sum of other rows, "
+                + "remove it from the input and delete its key");
+    }
+
+    [GeneratedRegex(@"^((grand |sub-?)?totals?|sum):?\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex TotalLabel();
 
     private static bool IsBlank(CsvCell cell) => string.IsNullOrWhiteSpace(cell.Text);
 
