@@ -17,12 +17,12 @@ internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverag
 
     /// <summary>Returns a description of the failure, or null if the runs agree.</summary>
     /// <param name="scenario">
-    /// The scenario to run. If it is null, every fourth seed runs <c>Indexes</c>, and the others run <c>Standard</c>.
+    /// The scenario to run. If it is null, the seed selects one.
     /// </param>
     public static async Task<string?> RunAsync(ulong seed, Scenario? scenario, Coverage coverage, TextWriter? trace)
     {
-        var comparison =
-            new Comparison(seed, scenario ?? (seed % 4 == 0 ? Scenario.Indexes : Scenario.Standard), coverage, trace);
+        scenario ??= seed % 4 == 0 ? Scenario.Indexes : seed % 16 == 15 ? Scenario.Tenants : Scenario.Standard;
+        var comparison = new Comparison(seed, scenario.Value, coverage, trace);
         try
         {
             await comparison.RunAsync(RunKind.Undisturbed);

@@ -15,4 +15,7 @@ internal enum Scenario
     /// upgraded before the first index is created.
     /// </summary>
     Indexes,
+
+    /// <summary>Half of the commands use a keyspace's own locks, or an index on a folded and required field.</summary>
+    Tenants,
 }

@@ -22,6 +22,14 @@ public sealed class MetamorphicTests
     }
 
     [Fact]
+    public async Task Own_locks_and_the_options_of_index_fields_outlast_disturbances()
+    {
+        var succeeded = (await RunAsync("--seed", "15"))[0];
+        foreach (var name in (string[])["AcquireTenantLock", "PutLogin", "QueryLogins", @"RestoreFrom\w+"])
+            Assert.Matches($"{name} [1-9]", succeeded);
+    }
+
+    [Fact]
     public async Task Concurrent_transactions_on_hot_keys_are_serializable_and_finish()
     {
         var seeds = TestSize.Of(6, 12);

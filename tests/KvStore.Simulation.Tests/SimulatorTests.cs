@@ -34,7 +34,17 @@ public class SimulatorTests
     {
         var outcome = Simulator.Run(1, Short with { Workload = "keyspaces", Clients = 4, MovesRanges = true });
         Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
-        foreach (var count in (string[])["keyspaces created", "requested compactions", "keyspaces dropped"])
+        foreach (var count in (string[])["keyspaces created", "requested compactions", "keyspaces dropped",
+            "keyspaces with their own locks"])
+            Assert.True(outcome.Counts.GetValueOrDefault(count) > 0, count);
+    }
+
+    [Fact]
+    public void A_folded_and_required_field_is_enforced_under_faults_and_moves()
+    {
+        var outcome = Simulator.Run(1, Short with { Workload = "index-options", Clients = 4, MovesRanges = true });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
+        foreach (var count in (string[])["incomplete records refused", "duplicates refused"])
             Assert.True(outcome.Counts.GetValueOrDefault(count) > 0, count);
     }
 

@@ -9,6 +9,10 @@ public sealed record ModelField(string Member, ModelFieldType Type, params strin
 {
     public bool IsLowercase { get; init; }
 
+    public bool IsFolded { get; init; }
+
+    public bool IsRequired { get; init; }
+
     public bool IsArray { get; init; }
 
     /// <summary>Text compares by code point, which is the order of UTF-8 for all samples.</summary>
@@ -27,11 +31,16 @@ public sealed record ModelField(string Member, ModelFieldType Type, params strin
         var value => [ValueOf(value)],
     };
 
+    /// <summary>Folds the lower-case letters that occur in the samples.</summary>
+    private static string Fold(char letter) =>
+        letter switch { 'é' => "e\u0301", 'ß' => "ss", 'ς' => "σ", _ => letter.ToString() };
+
     private IComparable ValueOf(JsonNode value) => Type switch
     {
         ModelFieldType.Integer => value.GetValue<long>(),
         ModelFieldType.Number => value.GetValue<double>(),
         ModelFieldType.Time => DateTimeOffset.Parse(value.GetValue<string>(), CultureInfo.InvariantCulture),
+        _ when IsFolded => string.Concat(value.GetValue<string>().ToLowerInvariant().Select(Fold)),
         _ => IsLowercase ? value.GetValue<string>().ToLowerInvariant() : value.GetValue<string>(),
     };
 }

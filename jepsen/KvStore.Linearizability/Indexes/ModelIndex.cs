@@ -27,10 +27,17 @@ public sealed record ModelIndex(string Name, params ModelField[] Fields)
         },
     ];
 
+    /// <summary>
+    /// A unique index on a folded and required field. <see cref="All"/> omits it, because it needs cluster version 7.
+    /// </summary>
+    public static ModelIndex Logins { get; } = new("login", new ModelField("login", ModelFieldType.Text,
+        "\"José\"", "\"JOSE\\u0301\"", "\"jose\"", "\"ΝΙΚΟΣ\"", "\"νικος\"", "\"Weiß\"", "\"WEISS\"", "\"ann\"",
+        "\"Bo\"", "\"\"") { IsFolded = true, IsRequired = true }) { IsUnique = true };
+
     public bool IsUnique { get; init; }
 
-    public static ModelIndex Find(string name) =>
-        All.FirstOrDefault(index => index.Name == name) ?? throw new FormatException($"there is no index \"{name}\"");
+    public static ModelIndex Find(string name) => All.Append(Logins).FirstOrDefault(index => index.Name == name)
+        ?? throw new FormatException($"there is no index \"{name}\"");
 
     /// <summary>Returns the field values of each entry. A value that is not a JSON object has no entries.</summary>
     public IEnumerable<IComparable[]> EntriesOf(string value) =>
@@ -38,6 +45,10 @@ public sealed record ModelIndex(string Name, params ModelField[] Fields)
             ? Fields.Aggregate((IEnumerable<IComparable[]>)[[]], (entries, field) =>
                 entries.SelectMany(entry => field.ValuesIn(document).Select(next => entry.Append(next).ToArray())))
             : [];
+
+    /// <summary>Whether a JSON value lacks a required field, or has null for it.</summary>
+    public bool Refuses(string value) =>
+        Fields.Any(field => field.IsRequired && (JsonNode.Parse(value) as JsonObject)?[field.Member] is null);
 
     /// <summary>Describes two records that violate the uniqueness of the index, or returns null.</summary>
     public string? FindDuplicate(IEnumerable<KeyValuePair<string, string>> records)

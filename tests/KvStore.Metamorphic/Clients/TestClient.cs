@@ -33,6 +33,8 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
 
     public HashSet<string> KeyspacesAtQuota { get; } = [];
 
+    public bool TenantOwnsLocks { get; set; }
+
     /// <summary>
     /// Whether the run has passed the step at which the application switches to a restored cluster. A restore writes
     /// the keys in another order, so from then on, sorting by revision would differ between the runs.

@@ -77,6 +77,14 @@ internal static class CommandList
         IndexCommands.QueryIndexInTransactionAsync, IndexCommands.QueryIndexInTransactionAsync,
     ];
 
+    private static readonly Command[] Tenants =
+    [
+        .. Enumerable.Repeat<Command>(TenantCommands.PutLoginAsync, 18),
+        .. Enumerable.Repeat<Command>(TenantCommands.QueryLoginsAsync, 6),
+        .. Enumerable.Repeat<Command>(TenantCommands.AcquireTenantLockAsync, 8),
+        TenantCommands.RecreateTenantAsync,
+    ];
+
     private static readonly Command[] Weighted =
         [.. All.SelectMany(each => Enumerable.Repeat(each.Command, each.Weight))];
 
@@ -88,6 +96,8 @@ internal static class CommandList
         (Scenario.Indexes, < IndexCommands.FirstStep) => IndexCommands.PutDocumentAsync,
         (Scenario.Indexes, < IndexCommands.FirstStep + 5) => IndexCommands.CreateIndexAsync,
         (Scenario.Indexes, _) when random.Chance(50) => random.Pick(Indexes),
+        (Scenario.Tenants, 4) => TenantCommands.CreateTenantAsync,
+        (Scenario.Tenants, _) when random.Chance(50) => random.Pick(Tenants),
         _ => random.Pick(Weighted),
     };
 }

@@ -143,7 +143,7 @@ internal static class IndexCommands
     /// Checks that the call fails with a unique violation if and only if the model has a duplicate. Returns whether the
     /// call succeeded.
     /// </summary>
-    private static async Task<bool> ExpectAsync(string? duplicate, Task call)
+    public static async Task<bool> ExpectAsync(string? duplicate, Task call)
     {
         try
         {
@@ -170,7 +170,7 @@ internal static class IndexCommands
             $"{index.Name} should have {entries} entries, but has {verified}: {string.Join(", ", verified.Problems)}");
     }
 
-    private static async Task<string> CompareAsync(IKvKeyspace keyspace, KvIndexDefinition index, ModelQuery query,
+    public static async Task<string> CompareAsync(IKvKeyspace keyspace, KvIndexDefinition index, ModelQuery query,
         int size) => Compare(query, await keyspace.ReadRecordsAsync(index.Prefix.ToString()),
         await SdkModel.ReadPagesAsync(query.ToSdk() with { Size = size },
             page => keyspace.Indexes.QueryAsync(index.Prefix, index.Name, page)),

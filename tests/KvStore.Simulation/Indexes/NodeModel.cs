@@ -21,7 +21,7 @@ internal static class NodeModel
             index.Fields.Select(field => new IndexField
             {
                 Pointer = $"/{field.Member}", Type = Enum.Parse<IndexFieldType>(field.Type.ToString()),
-                Lowercase = field.IsLowercase, Each = field.IsArray,
+                Lowercase = field.IsLowercase, Each = field.IsArray, Fold = field.IsFolded, Required = field.IsRequired,
             }),
         },
     };

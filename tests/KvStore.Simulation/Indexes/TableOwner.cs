@@ -53,7 +53,7 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
     /// Creates the index, after deleting any record that made an earlier build fail. Returns the index if it is ready,
     /// and otherwise null.
     /// </summary>
-    private async Task<IndexDescriptor?> AdvanceBuildAsync(ModelIndex index)
+    public async Task<IndexDescriptor?> AdvanceBuildAsync(ModelIndex index)
     {
         var definition = index.On(table.Prefix);
         if (Find(index) is { State: IndexState.Failed, Progress.Failure: var failure })

@@ -72,6 +72,26 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
             new() { Put = new() { Key = Steps.Bytes(key), Value = Steps.Bytes(ModelDocuments.Named(name, stamp)) } });
     }
 
+    /// <summary>Puts or deletes a record of a table whose indexes are all ready.</summary>
+    public async Task PutOrDeleteAsync()
+    {
+        var key = PickKey("r");
+        if (client.Random.Chance(20))
+        {
+            await DeleteAsync(key);
+            return;
+        }
+        var stamp = table.NewStamp();
+        var document = ModelDocuments.Draw(client.Random.Next, stamp, Indexes);
+        var put = new Put { Key = Steps.Bytes(key), Value = Steps.Bytes(document) };
+        if (await SendAsync(key, stamp, new() { Put = put }) is not { } isApplied) return;
+        if (!isApplied) client.Run.Count(IsInvalid(put) ? "incomplete records refused" : "duplicates refused");
+        else if (IsInvalid(put)) table.Report($"{document} was accepted without a required field");
+    }
+
+    private bool IsInvalid(Put? put) => put?.Value.ToStringUtf8() is { } value
+        && (value == ModelDocuments.Malformed || Indexes.Any(index => index.Refuses(value)));
+
     private string PickKey(string kind) => $"{table.Prefix}{kind}{client.Random.Next(Records)}";
 
     private async Task PutExpiringAsync(long stamp, string document)
@@ -124,8 +144,7 @@ internal sealed class TableWriter(SimulatedClient client, IndexedTable table)
         if (knowledge == WriteKnowledge.Failed || result.Status is CommandStatus.Mismatch or CommandStatus.LeaseNotFound
             || result.ReadRefusal()?.Update?.Failure == UpdateFailure.NotJson)
             return null;
-        var expected = command.Put?.Value.ToStringUtf8() == ModelDocuments.Malformed ? NodeErrorReason.NotIndexable
-            : NodeErrorReason.UniqueViolation;
+        var expected = IsInvalid(command.Put) ? NodeErrorReason.NotIndexable : NodeErrorReason.UniqueViolation;
         if (stamp is null && command.Put is null
             || NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "").Reason != expected)
             table.Report($"{command} was refused with {result.Status}: {result.DescribeRefusal()}");

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.World;
@@ -18,7 +19,8 @@ namespace KvStore.Simulation.Workloads;
 /// <summary>
 /// Each client repeatedly creates a keyspace with the same name, writes to it, compacts it and drops it. A recreated
 /// keyspace must start above the revisions of its predecessor. A compacted revision must stay unreadable, and no group
-/// may serve or keep a range of a dropped keyspace.
+/// may serve or keep a range of a dropped keyspace. Every node that has caught up must know whether a new keyspace has
+/// its own locks.
 /// </summary>
 internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
 {
@@ -64,10 +66,16 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         {
             Name = name, SplitAnywhere = true, Origin = new() { RequestId = client.Random.Next() | 1 },
         };
+        wanted.Origin.OwnLocks = run.NewestMap().Supports(ClusterFeature.OwnLocks) && client.Random.Chance(50);
         var created =
             await client.CallAsync(null, node => node.Node.Keyspaces.CreateAsync(wanted, Deadline(node)));
-        if (created.IsAnswered) run.Count("keyspaces created");
-        return created.Answer;
+        if (created.Answer is not { } keyspace) return null;
+        run.Count("keyspaces created");
+        var read = await client.CallAsync(null, node => node.Node.Indexes.ReadMapAsync(Deadline(node)));
+        if (read.Answer is { } map && map.FindKeyspace(name)?.Origin?.OwnLocks != wanted.Origin.OwnLocks)
+            run.Findings.Report(Name, $"map {map.Revision} lacks keyspace {keyspace.Id}, or has another lock scope");
+        if (read.IsAnswered && wanted.Origin.OwnLocks) run.Count("keyspaces with their own locks");
+        return keyspace;
     }
 
     private async Task WriteAndCompactAsync(SimulatedClient client, KeyspaceId id)

@@ -61,6 +61,7 @@ internal static class WorkloadList
         ("cross-hot", run => new HotKeyWorkload(run, "cross-hot"), Runs.AcrossGroups),
         ("updates", run => new UpdateWorkload(run), Runs.AcrossGroupsWhenNamed),
         (IndexWorkload.WorkloadName, run => new IndexWorkload(run), Runs.AcrossGroupsWhenNamed),
+        (FieldOptionWorkload.WorkloadName, run => new FieldOptionWorkload(run), Runs.AcrossGroupsWhenNamed),
     ];
 
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name), AllAcrossGroups];

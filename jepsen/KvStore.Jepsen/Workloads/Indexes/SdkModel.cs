@@ -13,7 +13,8 @@ internal static class SdkModel
         .. index.Fields.Select(field =>
             new KvIndexField($"/{field.Member}", Enum.Parse<KvIndexFieldType>(field.Type.ToString()))
             {
-                IsLowercase = field.IsLowercase, IsArray = field.IsArray,
+                IsLowercase = field.IsLowercase, IsArray = field.IsArray, IsFolded = field.IsFolded,
+                IsRequired = field.IsRequired,
             }),
     ]) { IsUnique = index.IsUnique };
 
