@@ -1,7 +1,5 @@
 using System.CommandLine;
 using KvStore.Cli.Platform;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

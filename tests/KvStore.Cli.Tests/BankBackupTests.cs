@@ -1,7 +1,6 @@
 using System.Text.Json;
 using KvStore.Backup;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;

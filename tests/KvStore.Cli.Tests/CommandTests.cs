@@ -1,5 +1,4 @@
 using System.Text.Json;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,7 +1,4 @@
 using System.Text;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Issuers;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 

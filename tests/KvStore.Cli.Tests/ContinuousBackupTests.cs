@@ -7,7 +7,6 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

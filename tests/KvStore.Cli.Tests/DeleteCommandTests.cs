@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Cli.Tests;
 
 /// <summary>A bulk delete removes exactly the keys that were specified.</summary>

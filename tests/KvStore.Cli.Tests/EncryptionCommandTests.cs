@@ -1,7 +1,4 @@
-using KvStore.Server;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 
@@ -19,8 +16,7 @@ public sealed class EncryptionCommandTests
         await nodes.EndAsync(3);
         Directory.Delete(nodes.DataDirectory(3), recursive: true);
         using var log = new LineLog();
-        await using var replacement = new KvStoreServer(third!, log);
-        await replacement.StartAsync(CancellationToken.None);
+        await using var replacement = await SingleNode.LaunchAsync(third!, log);
 
         log.Await("This node stores plaintext, although node");
         Assert.Equal((0, false), await RunAsync("node replace 3"));

@@ -4,7 +4,6 @@ using KvStore.Client.Internal;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
-using KvStore.Server.Tests;
 
 namespace KvStore.Cli.Tests;
 

@@ -4,7 +4,6 @@ using Grpc.Net.Client;
 using KvStore.Backup;
 using KvStore.Client;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

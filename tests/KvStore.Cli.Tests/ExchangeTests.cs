@@ -1,5 +1,4 @@
 using System.Text;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

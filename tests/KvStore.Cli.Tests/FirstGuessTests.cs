@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

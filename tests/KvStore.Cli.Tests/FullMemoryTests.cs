@@ -1,9 +1,6 @@
 using KvStore.Client;
 using KvStore.Node.Memory;
-using KvStore.Node.Tests.Memory;
-using KvStore.Server;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
+using KvStore.Simulation.World;
 
 namespace KvStore.Cli.Tests;
 
@@ -12,20 +9,14 @@ public sealed class FullMemoryTests : IAsyncLifetime
 {
     private readonly SingleNode _home = new();
     private readonly DrivenGauge _gauge = new() { Live = 0.5 };
-    private KvStoreServer _server = null!;
 
     public async Task InitializeAsync()
     {
-        _server = new KvStoreServer(_home.Options, NullLoggerFactory.Instance) { OwnProcess = _gauge };
-        await _server.StartAsync(CancellationToken.None);
-        await Patiently.UntilAsync(() => _server.NotReadyReason is null, "the node is ready");
+        _home.Host.Memory = _gauge;
+        await _home.InitializeAsync();
     }
 
-    public async Task DisposeAsync()
-    {
-        await _server.DisposeAsync();
-        await _home.DisposeAsync();
-    }
+    public Task DisposeAsync() => _home.DisposeAsync();
 
     [Fact]
     public async Task A_prefix_is_deleted_and_a_keyspace_is_dropped()
@@ -34,7 +25,7 @@ public sealed class FullMemoryTests : IAsyncLifetime
         await client.Keyspaces.CreateAsync("old");
         await Task.WhenAll(Enumerable.Range(0, 1500).Select(i => client.PutAsync($"a/{i}", "").AsTask()));
         _gauge.Live = 0.95;
-        await Patiently.UntilAsync(() => _server.Node!.Memory is { Level: MemoryLevel.Full, FreeBytes: < 0 },
+        await Patiently.UntilAsync(() => _home.Server.Node!.Memory is { Level: MemoryLevel.Full, FreeBytes: < 0 },
             "the memory is full");
         await client.DeleteAsync("a/0");
 

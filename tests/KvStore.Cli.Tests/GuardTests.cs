@@ -2,8 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using KvStore.Cli.Streams;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 

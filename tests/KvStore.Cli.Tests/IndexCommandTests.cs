@@ -1,7 +1,6 @@
 using System.Text.Json;
 using KvStore.Cli.Commands;
 using KvStore.Client.Indexes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

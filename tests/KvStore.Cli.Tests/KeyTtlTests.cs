@@ -1,6 +1,5 @@
 using System.Text.Json;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -10,7 +10,6 @@ using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Indexes;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using KvStore.Cli.Commands;
-using KvStore.Server.Tests;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using KvStore.Server.Tests;
 
 namespace KvStore.Cli.Tests;
 

@@ -5,7 +5,6 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Standby;
 using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,5 +1,4 @@
 using KvStore.Client.Leases;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.StateMachine.Leases;
 
 namespace KvStore.Cli.Tests;

@@ -4,9 +4,6 @@ using Grpc.Net.Client;
 using KvStore.Backup;
 using KvStore.Client;
 using KvStore.Server;
-using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests;
 
@@ -21,14 +18,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        FounderOptions[] founders =
-        [
-            .. _nodes.Select((node, i) => new FounderOptions
-            {
-                NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress,
-                PeerAddress = node.Options.PeerAddress, Region = $"r{i + 1}",
-            }),
-        ];
+        var founders = SingleNode.FoundersOf(_nodes).Select(each => each with { Region = $"r{each.NodeId}" }).ToList();
         foreach (var (i, node) in _nodes.Index()) node.Options = node.Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, DataGroups = 1,
@@ -99,7 +89,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         await _client.Keyspace("orders").PutAsync("leased", "1", new KvWriteOptions { Lease = lease });
         await LoseNodeAsync();
         Directory.Delete(_nodes[2].Options.DataDirectory, recursive: true);
-        await using var replacement = new KvStoreServer(_nodes[2].Options, NullLoggerFactory.Instance);
+        await using var replacement = _nodes[2].Host.Create(_nodes[2].Options);
         if (isReplacedFirst) await AdmitAsync(replacement);
 
         var cache = (await RowsAsync("keyspace list")).Single(row => row["keyspace"] == "cache");

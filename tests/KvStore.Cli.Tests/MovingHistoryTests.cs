@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;

@@ -2,7 +2,6 @@ using KvStore.Backup;
 using KvStore.Cli.Exchange;
 using KvStore.Client;
 using KvStore.Client.History;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;

@@ -2,7 +2,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.History;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

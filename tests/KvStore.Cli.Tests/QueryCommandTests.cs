@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Cli.Tests;
 
 /// <summary>kvctl scan at a revision, and kvctl compact.</summary>

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -2,8 +2,6 @@ using System.IO.Compression;
 using System.Text;
 using KvStore.Cli.Exchange;
 using KvStore.Cli.Output;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

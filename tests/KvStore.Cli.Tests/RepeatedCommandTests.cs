@@ -5,10 +5,6 @@ using KvStore.Cli.Commands;
 using KvStore.Cli.Local;
 using KvStore.Client.Indexes;
 using KvStore.Protocol.V1;
-using KvStore.Server;
-using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests;
 
@@ -42,8 +38,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         Assert.Contains("already been recovered", (await RunAsync("cluster recover --lost 2 --yes")).Error,
             StringComparison.Ordinal);
 
-        await using var replacement = new KvStoreServer(_nodes[1].Options, NullLoggerFactory.Instance);
-        await replacement.StartAsync(CancellationToken.None);
+        await using var replacement = await SingleNode.LaunchAsync(_nodes[1].Options);
         await Patiently.UntilAsync(
             () => replacement.NotReadyReason?.Contains("node replace", StringComparison.Ordinal) == true,
             "the empty node asks to be admitted");
@@ -152,14 +147,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
 
     private async Task StartBothAsync()
     {
-        FounderOptions[] founders =
-        [
-            .. _nodes.Select((node, i) => new FounderOptions
-            {
-                NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress,
-                PeerAddress = node.Options.PeerAddress,
-            }),
-        ];
+        var founders = SingleNode.FoundersOf(_nodes);
         foreach (var (i, node) in _nodes.Index()) node.Options = node.Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, DataGroups = 1,

@@ -6,8 +6,6 @@ using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 

@@ -1,6 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
-
 namespace KvStore.Cli.Tests;
 
 public sealed class RuntimeVersionTests : IAsyncLifetime

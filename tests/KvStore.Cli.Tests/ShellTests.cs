@@ -1,6 +1,5 @@
 using KvStore.Cli.Interactive;
 using KvStore.Client.Recipes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

@@ -4,8 +4,6 @@ using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 

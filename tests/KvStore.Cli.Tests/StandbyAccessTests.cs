@@ -7,9 +7,6 @@ using KvStore.Cli.Tests.Storages;
 using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Issuers;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Cli.Tests;

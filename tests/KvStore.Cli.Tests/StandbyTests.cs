@@ -6,7 +6,6 @@ using KvStore.Backup.Standby;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
 namespace KvStore.Cli.Tests;

@@ -2,7 +2,6 @@ using System.Net;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 

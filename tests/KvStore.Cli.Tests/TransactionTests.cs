@@ -1,6 +1,5 @@
 using System.Text.Json;
 using KvStore.Cli.Transactions;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests;
 

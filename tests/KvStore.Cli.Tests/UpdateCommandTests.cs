@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Cli.Tests;
 
 public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNode>

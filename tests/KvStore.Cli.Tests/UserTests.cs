@@ -1,6 +1,4 @@
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests;
 
@@ -76,7 +74,7 @@ public sealed class UserTests(UserTests.Cluster cluster) : IClassFixture<UserTes
     [Fact]
     public async Task An_issuer_can_have_several_audiences_and_accept_client_ids()
     {
-        var keys = cluster.Authority.Write("keys.json", new Server.Tests.Issuers.TestIssuer("").KeySet);
+        var keys = cluster.Authority.Write("keys.json", new TestIssuer("").KeySet);
         await cluster.DoAsync(
             $"issuer trust pool --url pool --audience web --audience batch --accept-client-id --keys {keys}");
         Assert.Matches("""(?s)"audience": *"web".*"other_audiences": *"batch",\s*"accepts_client_id": *true""",

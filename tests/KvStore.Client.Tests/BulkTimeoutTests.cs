@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 

@@ -1,4 +1,3 @@
-using KvStore.Client.Tests.Fakes;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Tests;

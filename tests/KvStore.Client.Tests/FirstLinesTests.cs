@@ -1,7 +1,6 @@
 using KvStore.Client.Elections;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Tests;

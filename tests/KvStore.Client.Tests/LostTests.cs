@@ -1,5 +1,4 @@
 using KvStore.Client.Locks;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 

@@ -1,5 +1,3 @@
-using KvStore.Client.Tests.Fakes;
-
 namespace KvStore.Client.Tests;
 
 public sealed class OperationTests

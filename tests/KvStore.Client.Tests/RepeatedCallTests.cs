@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 

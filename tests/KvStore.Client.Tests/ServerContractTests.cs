@@ -1,9 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests;
 

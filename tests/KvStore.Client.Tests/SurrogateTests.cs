@@ -1,6 +1,5 @@
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Leases;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using KvStore.Client.Tests.Fakes;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;

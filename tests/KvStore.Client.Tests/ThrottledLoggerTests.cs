@@ -1,4 +1,3 @@
-using KvStore.Client.Tests.Fakes;
 using KvStore.Protocol;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,3 @@
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.V1;
 

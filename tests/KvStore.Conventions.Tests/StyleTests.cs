@@ -13,7 +13,7 @@ public sealed class StyleTests
     private static readonly string[] PortableFlushes =
         ["src/KvStore.Storage/Platform/ManagedFile.cs", "src/KvStore.Backup/Platform/DurableFiles.cs"];
     // The one place where a test pauses between two checks of a condition.
-    private const string Polling = "tests/KvStore.Server.Tests/EndToEnd/Patiently.cs";
+    private const string Polling = "tests/KvStore.Fixtures/Patiently.cs";
     private static readonly string[] Product = ["src"];
     private static readonly string[] All = ["src", "tests", "jepsen", "tools", "samples"];
 

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests;
 

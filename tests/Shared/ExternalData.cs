@@ -4,7 +4,7 @@ namespace KvStore.Tests;
 /// Test data of other projects. It is not part of this repository, and is read from <c>../shared</c> beside the
 /// checkout.
 /// </summary>
-internal static class ExternalData
+public static class ExternalData
 {
     public const string Histories = "histories", Vectors = "vectors";
 

@@ -1,7 +1,7 @@
 namespace KvStore.Tests;
 
 /// <summary>A theory that is skipped when its folder of <see cref="ExternalData"/> is missing.</summary>
-internal sealed class ExternalDataTheoryAttribute : TheoryAttribute
+public sealed class ExternalDataTheoryAttribute : TheoryAttribute
 {
     public ExternalDataTheoryAttribute(string folder) => Skip = ExternalData.SkipReason(folder);
 }

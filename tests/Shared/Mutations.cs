@@ -6,7 +6,7 @@ namespace KvStore.Tests;
 /// error, without a crash, a hang or an allocation whose size the input dictates.</summary>
 /// <remarks>Every test project links this file (Directory.Build.props). Set <c>KVSTORE_MUTATIONS</c> to a factor to
 /// try that many times more inputs.</remarks>
-internal sealed class Mutations(byte[] valid)
+public sealed class Mutations(byte[] valid)
 {
     /// <summary>
     /// This limit only turns a hang into a failure that names the input. Passing tests stay far below it.

@@ -3,8 +3,6 @@ using Grpc.Core;
 using KvStore.Client;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests.Diagnostics;
 
@@ -38,7 +36,7 @@ public sealed class AllNodesTests
     [Fact]
     public async Task The_endpoints_are_asked_while_the_cluster_has_never_had_a_quorum()
     {
-        var home = new SingleNode();
+        await using var home = new SingleNode();
         var (client, peer) = (home.Options.ClientAddress, home.Options.PeerAddress);
         var options = home.Options with
         {
@@ -49,16 +47,12 @@ public sealed class AllNodesTests
                 new() { NodeId = 2, ClientAddress = client, PeerAddress = peer },
             ],
         };
-        await using (var server = new Server.KvStoreServer(options, NullLoggerFactory.Instance))
-        {
-            await server.StartAsync(CancellationToken.None);
-            await using var caller = new KvClient($"{home.Endpoint},{home.SpareAddress}");
-            var result = await caller.Cluster.Diagnostics.Nodes
-                .AskAsync(node => node.ReadClockAsync(), Patiently.Limit, CancellationToken.None);
-            Assert.Equal(2UL, Assert.Single(result.Answers).Node);
-            Assert.Equal(home.SpareAddress, Assert.Single(result.Missing).Address);
-        }
-        await home.DisposeAsync();
+        await using var server = await SingleNode.LaunchAsync(options);
+        await using var caller = new KvClient($"{home.Endpoint},{home.SpareAddress}");
+        var result = await caller.Cluster.Diagnostics.Nodes
+            .AskAsync(node => node.ReadClockAsync(), Patiently.Limit, CancellationToken.None);
+        Assert.Equal(2UL, Assert.Single(result.Answers).Node);
+        Assert.Equal(home.SpareAddress, Assert.Single(result.Missing).Address);
     }
 
     [Fact]

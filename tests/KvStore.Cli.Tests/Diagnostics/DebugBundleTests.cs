@@ -9,10 +9,7 @@ using KvStore.Client.Internal;
 using KvStore.Client.Users;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
-using KvStore.Server;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Cli.Tests.Diagnostics;
 
@@ -58,8 +55,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
         // Without a quorum, the restarted node cannot confirm its list of users, and can report only what is on its
         // disk.
         foreach (var node in _nodes) await node.CrashAsync();
-        await using var survivor = new KvStoreServer(_nodes[0].Options, _log);
-        await survivor.StartAsync(CancellationToken.None);
+        await using var survivor = await SingleNode.LaunchAsync(_nodes[0].Options, _log);
         var (run, files) = await BundleAsync("without-quorum", "root");
         Assert.Matches(@"^kvctl: node 2 \(127.0.0.1:\d+\) is missing: it cannot be reached: .*\n$", run.Error);
         Assert.Equal(parts.Select(part => $"node-1/{part}"), files.Keys.Where(name => name.Contains('/')));
@@ -132,10 +128,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
     /// </summary>
     private async Task<string> StartAndPlantAsync()
     {
-        FounderOptions[] founders = [.. _nodes.Select((node, i) => new FounderOptions
-        {
-            NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress, PeerAddress = node.Options.PeerAddress,
-        })];
+        var founders = SingleNode.FoundersOf(_nodes);
         var twice = KvStoreServerOptionsReader.Read(
             ["--Token", $"{Planted}-token", "--ConsoleHosts", $"{Planted}-old", "--ConsoleHosts", $"{Planted}-host"],
             new Dictionary<string, string>());

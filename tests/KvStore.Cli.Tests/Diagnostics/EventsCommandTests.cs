@@ -4,7 +4,6 @@ using KvStore.Client.Diagnostics;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.WebConsole;
 
 namespace KvStore.Cli.Tests.Diagnostics;

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Net.Client;
 using KvStore.Cli.Streams;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests.Diagnostics;
 

@@ -6,8 +6,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Etcd.V3;
-using KvStore.Grpc.Tests.Etcd;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 using Microsoft.Extensions.Logging;
 using static KvStore.Cli.Tests.Etcd.MigrationScene;

@@ -4,9 +4,6 @@ using KvStore.Backup;
 using KvStore.Client;
 using KvStore.Client.Migration;
 using KvStore.Etcd.V3;
-using KvStore.Grpc.Tests.Etcd;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 using KvStore.Testing;
 using static KvStore.Cli.Tests.Etcd.MigrationScene;
 

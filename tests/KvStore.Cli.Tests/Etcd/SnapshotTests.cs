@@ -7,8 +7,6 @@ using KvStore.Client;
 using KvStore.Client.Migration;
 using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
-using KvStore.Grpc.Tests.Etcd;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 using static KvStore.Cli.Tests.Etcd.MigrationScene;
 

@@ -5,8 +5,6 @@ using KvStore.Client;
 using KvStore.Jepsen.Processes;
 using KvStore.Server;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
@@ -22,6 +20,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
     private readonly PortBlock _ports = PortBlock.Claim(3 * NodesMax);
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-release-").FullName;
     private readonly Dictionary<int, KvStoreServer> _servers = [];
+    private readonly NodeHost _host = new();
     private AdminConnection _admin = null!;
 
     private HelmRelease Release => _kubernetes.Release;
@@ -128,8 +127,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         ];
         _kubernetes.SetPod(ordinal, "new", isReady: true);
         _kubernetes.AddVolumeClaim(ordinal);
-        _servers[ordinal] = new KvStoreServer(KvStoreServerOptionsReader.Read(arguments, new Hashtable(environment)),
-            NullLoggerFactory.Instance);
+        _servers[ordinal] = _host.Create(KvStoreServerOptionsReader.Read(arguments, new Hashtable(environment)));
         return _servers[ordinal].StartAsync(cancellationToken).WaitAsync(Patiently.Limit, CancellationToken.None);
     }
 

@@ -5,7 +5,6 @@ using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
 

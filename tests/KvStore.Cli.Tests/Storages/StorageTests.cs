@@ -1,6 +1,5 @@
 using KvStore.Backup;
 using KvStore.Backup.Storage;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
 

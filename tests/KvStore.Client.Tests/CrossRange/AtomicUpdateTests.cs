@@ -1,8 +1,6 @@
 using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Locks;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 using TransactionRequest = KvStore.Protocol.V1.TransactionRequest;
 
 namespace KvStore.Client.Tests.CrossRange;

@@ -2,7 +2,6 @@ using KvStore.Client.Indexes;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

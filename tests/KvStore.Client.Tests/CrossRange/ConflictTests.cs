@@ -1,5 +1,4 @@
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

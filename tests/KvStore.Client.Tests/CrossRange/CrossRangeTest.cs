@@ -1,6 +1,5 @@
 using Grpc.Core.Interceptors;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

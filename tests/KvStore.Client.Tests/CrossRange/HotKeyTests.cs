@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

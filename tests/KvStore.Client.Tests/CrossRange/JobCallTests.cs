@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

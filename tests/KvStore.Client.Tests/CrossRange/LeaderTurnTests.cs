@@ -3,8 +3,6 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using KvStore.Client.Internal.Transactions.Turns;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.CrossRange;

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Client.Transactions.KvOperation;
 using V1 = KvStore.Protocol.V1;
 

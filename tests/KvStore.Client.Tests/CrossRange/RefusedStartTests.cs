@@ -5,7 +5,6 @@ using KvStore.Client.Internal;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

@@ -1,6 +1,5 @@
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

@@ -1,6 +1,5 @@
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1.Locking;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Client.Tests.CrossRange;
 
 public sealed class SnapshotTests(SingleNode node) : CrossRangeTest(node)

@@ -3,9 +3,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Transactions.Turns;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.CrossRange;
 

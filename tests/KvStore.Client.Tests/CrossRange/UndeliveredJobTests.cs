@@ -4,7 +4,6 @@ using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

@@ -5,7 +5,6 @@ using KvStore.Client.Transactions;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 

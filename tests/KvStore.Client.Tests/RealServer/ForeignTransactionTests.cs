@@ -1,5 +1,4 @@
 using KvStore.Client.Recipes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 

@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Client.Tests.RealServer;
 
 /// <summary>

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Tests.RealServer;

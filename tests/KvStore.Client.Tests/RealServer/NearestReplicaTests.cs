@@ -1,5 +1,4 @@
 using KvStore.Client.Internal.Routing;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
-using KvStore.Server.Tests.EndToEnd;
 using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Client.Tests.RealServer;

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 

@@ -1,7 +1,6 @@
 using KvStore.Client.Leases;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Client.Tests.RealServer;

@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Client.Tests.RealServer;
 
 /// <summary>The base of tests that share one real node. Each test has its own client and its own prefix.</summary>

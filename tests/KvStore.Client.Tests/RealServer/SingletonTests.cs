@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

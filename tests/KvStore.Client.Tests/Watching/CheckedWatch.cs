@@ -1,6 +1,3 @@
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Client.Tests.Watching;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Client.Tests.Watching;
 
 /// <summary>The SDK's watch against a model of a cluster whose ranges split, merge and move.</summary>

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 using Xunit.Abstractions;
 
 namespace KvStore.Grpc.Tests.Etcd;

@@ -2,7 +2,6 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 using Xunit.Abstractions;
 
 namespace KvStore.Grpc.Tests.Etcd;

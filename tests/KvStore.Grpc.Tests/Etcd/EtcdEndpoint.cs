@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Etcd;
 

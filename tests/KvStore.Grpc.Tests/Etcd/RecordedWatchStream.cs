@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Etcd;
 

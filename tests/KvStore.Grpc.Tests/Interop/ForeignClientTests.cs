@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Grpc.Tests.Interop;
 
 /// <summary>Tests a node with clients in other languages, which are generated from its .proto files.</summary>

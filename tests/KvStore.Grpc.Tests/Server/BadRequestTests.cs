@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Grpc.Tests.Server;
 

@@ -1,9 +1,5 @@
 using Google.Protobuf;
 using KvStore.Protocol.V1;
-using KvStore.Server;
-using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Grpc.Tests.Server;
 
@@ -38,38 +34,17 @@ public sealed class DeadlineTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task A_write_that_found_no_leader_in_its_time_was_definitely_not_proposed()
     {
         // Only one of two initial members runs, so it never has a leader.
-        var alone = new SingleNode();
-        alone.Options = alone.Options with
-        {
-            Founders =
-            [
-                new FounderOptions
-                {
-                    NodeId = 1, PeerAddress = alone.Options.PeerAddress, ClientAddress = alone.Options.ClientAddress,
-                },
-                new FounderOptions
-                {
-                    NodeId = 2, PeerAddress = alone.SpareAddress, ClientAddress = alone.OtherSpareAddress,
-                },
-            ],
-        };
-        await using var server = new KvStoreServer(alone.Options, NullLoggerFactory.Instance);
-        try
-        {
-            await server.StartAsync(CancellationToken.None);
-            using var client = new RawClient(alone.Endpoint);
-            var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("30S")).Soon();
-            // The deadline above is long, because on a busy machine gRPC would cancel a call with a short deadline
-            // before the node could respond.
-            Assert.True(
-                refused.Error is { Code: ErrorCode.DeadlineExceeded or ErrorCode.Unavailable, OutcomeUnknown: false },
-                $"{refused}");
-        }
-        finally
-        {
-            await server.StopAsync(CancellationToken.None);
-            await alone.DisposeAsync();
-        }
+        await using SingleNode alone = new(), absent = new();
+        await using var server =
+            await SingleNode.LaunchAsync(alone.Options with { Founders = SingleNode.FoundersOf(alone, absent) });
+        using var client = new RawClient(alone.Endpoint);
+        var refused = await client.SendAsync(RawClient.Frame(Put), "Put", Within("30S")).Soon();
+        // The deadline above is long, because on a busy machine gRPC would cancel a call with a short deadline
+        // before the node could respond.
+        Assert.True(
+            refused.Error is { Code: ErrorCode.DeadlineExceeded or ErrorCode.Unavailable, OutcomeUnknown: false },
+            $"{refused}");
+        await server.StopAsync(CancellationToken.None);
     }
 
     private static Action<HttpRequestMessage> Within(string timeout) =>

@@ -1,10 +1,6 @@
 using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.Net.Client;
-using KvStore.Server;
-using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 using static Grpc.Health.V1.HealthCheckResponse.Types;
 
 namespace KvStore.Grpc.Tests.Server;
@@ -15,18 +11,8 @@ public sealed class HealthTests
     [Fact]
     public async Task A_node_is_serving_once_it_has_a_leader_and_a_watch_hears_of_it()
     {
-        var (first, second) = (new SingleNode(), new SingleNode());
-        FounderOptions[] founders =
-        [
-            new FounderOptions
-            {
-                NodeId = 1, PeerAddress = first.Options.PeerAddress, ClientAddress = first.Options.ClientAddress,
-            },
-            new FounderOptions
-            {
-                NodeId = 2, PeerAddress = second.Options.PeerAddress, ClientAddress = second.Options.ClientAddress,
-            },
-        ];
+        await using SingleNode first = new(), second = new();
+        var founders = SingleNode.FoundersOf(first, second);
         // Use long election timeouts, so that a stalled thread cannot make a group lose its leader between the watch
         // event and the health check.
         foreach (var home in (SingleNode[])[first, second])
@@ -34,22 +20,18 @@ public sealed class HealthTests
             {
                 Founders = founders, ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 5000,
             };
-        await using var one = new KvStoreServer(first.Options, NullLoggerFactory.Instance);
-        await using var two = new KvStoreServer(second.Options with { NodeId = 2 }, NullLoggerFactory.Instance);
-        await one.StartAsync(CancellationToken.None);
+        await using var one = await SingleNode.LaunchAsync(first.Options);
         using var channel = GrpcChannel.ForAddress(first.Endpoint);
         var health = new Health.HealthClient(channel);
         using var watch = health.Watch(new HealthCheckRequest());
         Assert.Equal(ServingStatus.NotServing, (await Expect.NextAsync(watch.ResponseStream)).Status);
         Assert.Equal(ServingStatus.NotServing, (await health.CheckAsync(new HealthCheckRequest())).Status);
 
-        await two.StartAsync(CancellationToken.None);
+        await using var two = await SingleNode.LaunchAsync(second.Options with { NodeId = 2 });
         Assert.Equal(ServingStatus.Serving, (await Expect.NextAsync(watch.ResponseStream)).Status);
         Assert.Equal(ServingStatus.Serving, (await health.CheckAsync(new HealthCheckRequest())).Status);
 
         await Task.WhenAll(one.StopAsync(CancellationToken.None), two.StopAsync(CancellationToken.None));
-        await first.DisposeAsync();
-        await second.DisposeAsync();
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using Google.Protobuf.Reflection;
 using Grpc.Net.Client;
-using KvStore.Server.Tests.EndToEnd;
 using V1 = Grpc.Reflection.V1;
 using V1Alpha = Grpc.Reflection.V1Alpha;
 

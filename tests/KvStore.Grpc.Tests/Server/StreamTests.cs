@@ -5,7 +5,6 @@ using Grpc.Net.Client;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Logging.Abstractions;
 using Health = Grpc.Health.V1.Health;
 using HealthCheckRequest = Grpc.Health.V1.HealthCheckRequest;

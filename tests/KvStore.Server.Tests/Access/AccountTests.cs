@@ -6,8 +6,6 @@ using KvStore.Client;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 using static KvStore.Server.Tests.Access.UserCluster;
 using RoleRecord = KvStore.StateMachine.Protos.Commands.RoleRecord;
 using UsersState = KvStore.StateMachine.Protos.State.UsersState;

@@ -2,7 +2,6 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Access;
 

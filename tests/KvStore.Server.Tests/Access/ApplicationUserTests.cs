@@ -4,8 +4,6 @@ using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 using KvStore.Client.Users;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

@@ -6,7 +6,6 @@ using KvStore.Server.Accounts;
 using KvStore.Server.Configuration;
 using KvStore.Server.Issuers;
 using KvStore.Server.Methods;
-using KvStore.Server.Tests.Issuers;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;

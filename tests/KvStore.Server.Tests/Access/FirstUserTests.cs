@@ -2,7 +2,6 @@ using Grpc.Core;
 using KvStore.Client;
 using KvStore.Protocol.V1;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Server.Tests.Access.AccountTests;
 
 namespace KvStore.Server.Tests.Access;

@@ -5,7 +5,6 @@ using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Keys;
-using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Server.Tests.Access.UserCluster;
 
 namespace KvStore.Server.Tests.Access;

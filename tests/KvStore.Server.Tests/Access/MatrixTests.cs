@@ -9,7 +9,6 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Access;
 using KvStore.Server.Methods;
-using KvStore.Server.Tests.Tls;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -2,11 +2,9 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client;
 using KvStore.Client.Locks;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
-using KvStore.Server.Tests.EndToEnd;
 using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Server.Tests.Access;

@@ -5,8 +5,6 @@ using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Tests.Access;
@@ -43,10 +41,7 @@ public sealed class UserCluster : IAsyncLifetime
     /// <summary>Starts the cluster without users.</summary>
     public async Task StartAsync(TlsMode second)
     {
-        FounderOptions[] founders = [.. Homes.Select((home, i) => new FounderOptions
-        {
-            NodeId = (ulong)i + 1, ClientAddress = home.Options.ClientAddress, PeerAddress = home.Options.PeerAddress,
-        })];
+        var founders = SingleNode.FoundersOf(Homes);
         for (var i = 0; i < Homes.Length; i++)
             Homes[i].Options = Authority.Secure(Homes[i].Options with
             {

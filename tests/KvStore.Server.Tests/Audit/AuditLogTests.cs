@@ -5,7 +5,6 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.Tls;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Tests.Audit;

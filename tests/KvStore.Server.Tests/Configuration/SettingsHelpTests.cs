@@ -1,5 +1,4 @@
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Configuration;
 

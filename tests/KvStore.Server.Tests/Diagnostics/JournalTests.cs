@@ -7,7 +7,6 @@ using KvStore.Protocol.Text;
 using KvStore.Raft;
 using KvStore.Server.Diagnostics;
 using KvStore.Server.Metrics;
-using KvStore.Server.Tests.Tls;
 using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.FileSystem;

@@ -6,7 +6,6 @@ using KvStore.Client;
 using KvStore.Client.Diagnostics;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 using Etcd3 = KvStore.Etcd.V3;
 
 namespace KvStore.Server.Tests.Diagnostics;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using KvStore.Node;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Encryption;
 

@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using KvStore.Tests;
 

@@ -1,8 +1,6 @@
 using System.Security.Cryptography;
 using KvStore.Client;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Encryption;
 

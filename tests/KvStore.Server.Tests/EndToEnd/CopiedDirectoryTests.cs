@@ -1,8 +1,5 @@
 using KvStore.Client;
 using KvStore.Node;
-using KvStore.Server.Configuration;
-using KvStore.Server.Tests.Tls;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -64,7 +61,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await PutAsync(_nodes[..2], "second");
         Move(node, copy);
 
-        await using var duplicate = await LaunchAsync(copy.Options);
+        await using var duplicate = await SingleNode.LaunchAsync(copy.Options);
 
         var reason = await duplicate.Ended.WaitAsync(Patiently.Limit);
         Assert.Contains("another process is already running as node 3", reason!.Message, StringComparison.Ordinal);
@@ -89,15 +86,16 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await node.InitializeAsync();
         await AwaitRunAsync(_nodes[0], of: 3, run: 2);
         await AwaitRunAsync(_nodes[1], of: 3, run: 2);
-        await using (var refused = await LaunchAsync(clone.Options)) await refused.Ended.WaitAsync(Patiently.Limit);
+        await using (var refused = await SingleNode.LaunchAsync(clone.Options))
+            await refused.Ended.WaitAsync(Patiently.Limit);
         foreach (var each in _nodes) await each.CrashAsync();
         // Delete node 2's record of node 3's starts, so that node 2 can no longer detect the clone. The clone must
         // still refuse to serve, because its own data directory records that it was refused earlier.
         File.Delete(Path.Combine(_nodes[1].Options.DataDirectory, "PEER-RUNS"));
 
         List<string> acknowledged = ["key"];
-        await using (await LaunchAsync(_nodes[1].Options))
-        await using (await LaunchAsync(clone.Options))
+        await using (await SingleNode.LaunchAsync(_nodes[1].Options))
+        await using (await SingleNode.LaunchAsync(clone.Options))
         {
             await using var client = KvClient.Create([_nodes[1].Endpoint, clone.Endpoint],
                 new KvClientOptions { Timeout = TimeSpan.FromSeconds(3) });
@@ -135,9 +133,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
 
         using var log = new LineLog();
         var marker = Path.Combine(_nodes[0].Options.DataDirectory, "OUTDATED");
-        await using var production = new KvStoreServer(_nodes[0].Options, log);
-        await production.StartAsync(CancellationToken.None);
-        await using var stray = await LaunchAsync(_copies[1].Options);
+        await using var production = await SingleNode.LaunchAsync(_nodes[0].Options, log);
+        await using var stray = await SingleNode.LaunchAsync(_copies[1].Options);
 
         await Patiently.UntilAsync(
             () => File.Exists(marker) || log.Lines.Any(line => line.Contains("diverged", StringComparison.Ordinal)),
@@ -160,8 +157,8 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await node.CrashAsync();
         Copy(_copies[2], node);
 
-        await using var second = await LaunchAsync(_nodes[1].Options);
-        await using var restored = await LaunchAsync(node.Options);
+        await using var second = await SingleNode.LaunchAsync(_nodes[1].Options);
+        await using var restored = await SingleNode.LaunchAsync(node.Options);
 
         await Patiently.UntilAsync(
             () => restored.NotReadyReason?.Contains("rolled back", StringComparison.Ordinal) == true, "it says why");
@@ -169,14 +166,6 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         await Patiently.UntilAsync(() => restored.NotReadyReason is null, "it is rebuilt");
         Assert.Equal("second", await GetAsync(_nodes));
         Assert.Contains("kvstore_rollbacks_detected_total 1", await MetricsAsync(node), StringComparison.Ordinal);
-    }
-
-    /// <summary>Starts a node without waiting until it is ready.</summary>
-    private static async Task<KvStoreServer> LaunchAsync(KvStoreServerOptions options)
-    {
-        var server = new KvStoreServer(options, NullLoggerFactory.Instance);
-        await server.StartAsync(CancellationToken.None);
-        return server;
     }
 
     /// <summary>
@@ -200,23 +189,18 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     {
         DataDirectory = home.Options.DataDirectory, ClientAddress = home.Options.ClientAddress,
         PeerAddress = home.Options.PeerAddress, HttpAddress = home.Options.HttpAddress,
-        Founders = [.. node.Options.Founders.Take(2), FounderOf(home, 2)],
+        Founders = [.. node.Options.Founders.Take(2), SingleNode.FoundersOf(home)[0] with { NodeId = 3 }],
     };
 
     private static void Configure(SingleNode[] nodes, string token)
     {
-        FounderOptions[] founders = [.. nodes.Select(FounderOf)];
+        var founders = SingleNode.FoundersOf(nodes);
         foreach (var (i, node) in nodes.Index()) node.Options = node.Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, Token = token, DataGroups = 1,
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };
     }
-
-    private static FounderOptions FounderOf(SingleNode node, int index) => new()
-    {
-        NodeId = (ulong)index + 1, ClientAddress = node.Options.ClientAddress, PeerAddress = node.Options.PeerAddress,
-    };
 
     private static Task StartAsync(SingleNode[] nodes) => Task.WhenAll(nodes.Select(node => node.InitializeAsync()));
 

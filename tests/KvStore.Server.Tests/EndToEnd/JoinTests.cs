@@ -2,9 +2,7 @@ using Grpc.Core;
 using KvStore.Client;
 using KvStore.Node;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.Tls;
 using KvStore.StateMachine.Placement;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -65,9 +63,7 @@ public sealed class JoinTests : IAsyncLifetime
         await Assert.ThrowsAsync<KvNotFoundException>(() => client.Cluster.ReplaceNodeAsync(7));
         var alive = await Assert.ThrowsAsync<KvPreconditionFailedException>(() => client.Cluster.ReplaceNodeAsync(2));
         Assert.Contains("node 2 is alive", alive.Message, StringComparison.Ordinal);
-        await using var another = new KvStoreServer(Joining(_third.Options) with { NodeId = 3 },
-            NullLoggerFactory.Instance);
-        await another.StartAsync(CancellationToken.None);
+        await using var another = await SingleNode.LaunchAsync(Joining(_third.Options) with { NodeId = 3 });
         await Patiently.UntilAsync(() => another.NotReadyReason == "node 3 was wiped: kvctl node replace 3",
             "the node names the command");
         using var channel = Protocol.NodeChannel.Open(_first.Endpoint);
@@ -112,18 +108,8 @@ public sealed class JoinTests : IAsyncLifetime
     [Fact]
     public async Task An_empty_founder_whose_founders_were_edited_asks_for_no_place_and_says_why()
     {
-        var (one, two) = (_first.Options, _second.Options);
-        var options = two with
-        {
-            NodeId = 2,
-            Founders =
-            [
-                new() { NodeId = 1, ClientAddress = one.ClientAddress, PeerAddress = one.PeerAddress },
-                new() { NodeId = 2, ClientAddress = two.ClientAddress, PeerAddress = two.PeerAddress },
-            ],
-        };
-        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance);
-        await server.StartAsync(CancellationToken.None);
+        var options = _second.Options with { NodeId = 2, Founders = SingleNode.FoundersOf(_first, _second) };
+        await using var server = await SingleNode.LaunchAsync(options);
         await Patiently.UntilAsync(() => server.NotReadyReason!.Contains("use --join", StringComparison.Ordinal),
             "the node says what to do");
         await using var client = await _first.ConnectAsync();
@@ -175,8 +161,7 @@ public sealed class JoinTests : IAsyncLifetime
         await _first.StopAsync();
         using var stop = new CancellationTokenSource();
         using var log = new LineLog();
-        await using var server = new KvStoreServer(Joining(_second.Options), log);
-        var starting = server.StartAsync(stop.Token);
+        var starting = SingleNode.LaunchAsync(Joining(_second.Options), log, stop.Token);
         log.Await("Waiting to join the cluster");
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
@@ -184,9 +169,6 @@ public sealed class JoinTests : IAsyncLifetime
 
     private KvStoreServerOptions Joining(KvStoreServerOptions options) => options with { Join = _first.Endpoint };
 
-    private static async Task<string> RefusalAsync(KvStoreServerOptions options)
-    {
-        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance);
-        return (await Assert.ThrowsAsync<NodeStartException>(() => server.StartAsync(CancellationToken.None))).Message;
-    }
+    private static async Task<string> RefusalAsync(KvStoreServerOptions options) =>
+        (await Assert.ThrowsAsync<NodeStartException>(() => SingleNode.LaunchAsync(options))).Message;
 }

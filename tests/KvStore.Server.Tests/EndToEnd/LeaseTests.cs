@@ -3,7 +3,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Leases;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd;

@@ -3,7 +3,6 @@ using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Elections;
 using KvStore.Client.Locks;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
 using Locking = KvStore.Protocol.V1.Locking;
 

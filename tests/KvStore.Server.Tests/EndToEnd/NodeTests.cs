@@ -9,7 +9,6 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -188,8 +187,7 @@ public sealed class NodeTests
 
     private static async Task RefusedAsync(KvStoreServerOptions options, string mention)
     {
-        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance);
-        var e = await Assert.ThrowsAsync<NodeStartException>(() => server.StartAsync(CancellationToken.None));
+        var e = await Assert.ThrowsAsync<NodeStartException>(() => SingleNode.LaunchAsync(options));
         Assert.Contains(mention, e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', e.Message);
     }

@@ -12,16 +12,17 @@ public sealed partial class SlowCallTests : IAsyncLifetime
     private readonly StalledDisk _disk = new();
     private readonly SingleNode _node = new();
     private readonly Lines _log = new();
-    private KvStoreServer _server = null!;
 
-    public async Task InitializeAsync() =>
-        _server = await SingleNode.StartAsync(_node.Options with { SlowCallMilliseconds = 1 }, _disk, _log);
+    public async Task InitializeAsync()
+    {
+        _node.Options = _node.Options with { SlowCallMilliseconds = 1 };
+        (_node.Host.Disk, _node.Loggers) = (_disk, _log);
+        await _node.InitializeAsync();
+    }
 
     public async Task DisposeAsync()
     {
         _disk.GoOn();
-        await _server.StopAsync(CancellationToken.None);
-        await _server.DisposeAsync();
         await _node.DisposeAsync();
     }
 

@@ -13,24 +13,21 @@ public sealed class UnknownOutcomeTests : IAsyncLifetime
     private readonly SingleNode _node = new();
     // Unlike a gRPC client, this client has no deadline timer that could cancel the call first.
     private readonly HttpClient _http = new();
-    private KvStoreServer _server = null!;
 
     public async Task InitializeAsync()
     {
         // Long timeouts keep the leader from stepping down over its stalled disk before the deadline, which would also
         // produce an unknown outcome.
-        _server =
-            await SingleNode.StartAsync(
-                _node.Options with { ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 4500 },
-                _disk);
+        _node.Options =
+            _node.Options with { ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 4500 };
+        _node.Host.Disk = _disk;
+        await _node.InitializeAsync();
     }
 
     public async Task DisposeAsync()
     {
         _http.Dispose();
         _disk.GoOn();
-        await _server.StopAsync(CancellationToken.None);
-        await _server.DisposeAsync();
         await _node.DisposeAsync();
     }
 

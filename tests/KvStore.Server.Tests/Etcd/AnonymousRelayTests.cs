@@ -1,7 +1,5 @@
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Etcd;
 
@@ -22,8 +20,7 @@ public sealed class AnonymousRelayTests : IAsyncLifetime
         var holder = (int)map.Groups.Single(each => each.Id == group).Replicas.Single().Node - 1;
         var (servers, relay) = (_cluster.Servers, _cluster.Homes[1 - holder].Options);
         foreach (var server in servers) await server.DisposeAsync();
-        servers[1 - holder] = new KvStoreServer(relay, NullLoggerFactory.Instance);
-        await servers[1 - holder].StartAsync(CancellationToken.None);
+        servers[1 - holder] = await SingleNode.LaunchAsync(relay);
         var anonymous = _cluster.Http(certificate: null);
         Assert.False(await IsReadyAsync());
 

@@ -9,7 +9,6 @@ using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Etcd.V3.Locking;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using Lock = KvStore.Etcd.V3.Locking.Lock;
 
 namespace KvStore.Server.Tests.Etcd;

@@ -4,7 +4,6 @@ using Grpc.Net.Client;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Etcd.V3.Locking;
-using KvStore.Server.Tests.EndToEnd;
 using Lock = KvStore.Etcd.V3.Locking.Lock;
 
 namespace KvStore.Server.Tests.Etcd;

@@ -5,7 +5,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
 

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
 using KvStore.Server.Etcd.Metrics;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
 

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 using AlarmAction = KvStore.Etcd.V3.AlarmRequest.Types.AlarmAction;
 
 namespace KvStore.Server.Tests.Etcd;

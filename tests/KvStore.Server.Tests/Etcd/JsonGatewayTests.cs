@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
 

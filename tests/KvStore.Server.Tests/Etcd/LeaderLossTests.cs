@@ -2,7 +2,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
 using KvStore.Raft;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 

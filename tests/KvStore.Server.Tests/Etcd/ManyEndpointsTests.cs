@@ -7,7 +7,6 @@ using KvStore.Client.Users;
 using KvStore.Etcd.V3;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
 

@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Server.Hosting;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Hosting;
 

@@ -1,5 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
-
 namespace KvStore.Server.Tests.Hosting;
 
 public sealed class DisposedNodeTests

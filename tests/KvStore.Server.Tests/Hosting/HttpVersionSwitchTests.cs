@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Server.Hosting;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;

@@ -1,5 +1,4 @@
 using KvStore.Server.Hosting;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tests.Hosting;

@@ -4,8 +4,6 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Etcd.V3;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Hosting;
 

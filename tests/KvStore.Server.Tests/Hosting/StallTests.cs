@@ -3,7 +3,6 @@ using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Telemetry.Stalls;
-using KvStore.Server.Tests.Tls;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Tests.Hosting;

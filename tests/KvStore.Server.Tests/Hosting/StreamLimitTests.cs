@@ -1,8 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Hosting;
 
@@ -26,27 +24,21 @@ public sealed class StreamLimitTests(EtcdNode node) : IClassFixture<EtcdNode>
     [Fact]
     public async Task A_stream_beyond_the_limit_is_refused_until_another_has_closed()
     {
-        var home = new SingleNode();
-        await using (var server =
-            new KvStoreServer(home.Options, NullLoggerFactory.Instance) { StreamsPerConnectionMax = 2 })
-        {
-            await server.StartAsync(CancellationToken.None);
-            await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-            using GrpcChannel channel = OneConnectionTo(home), other = OneConnectionTo(home);
-            var etcd = new EtcdCaller(channel.CreateCallInvoker());
-            using EtcdWatchCall first = await WatchAsync(etcd), second = await WatchAsync(etcd), third = etcd.Watch();
+        await using var home = new SingleNode { Host = { StreamsPerConnectionMax = 2 } };
+        await home.InitializeAsync();
+        using GrpcChannel channel = OneConnectionTo(home), other = OneConnectionTo(home);
+        var etcd = new EtcdCaller(channel.CreateCallInvoker());
+        using EtcdWatchCall first = await WatchAsync(etcd), second = await WatchAsync(etcd), third = etcd.Watch();
 
-            var refused = await Assert.ThrowsAsync<RpcException>(third.NextAsync);
-            Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
-            Assert.Contains("limit of 2 open streams", refused.Status.Detail, StringComparison.Ordinal);
-            Assert.NotNull((await etcd.Maintenance.StatusAsync(new(), EtcdCaller.Patient)).Header);
-            using var elsewhere = await WatchAsync(new EtcdCaller(other.CreateCallInvoker()));
+        var refused = await Assert.ThrowsAsync<RpcException>(third.NextAsync);
+        Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
+        Assert.Contains("limit of 2 open streams", refused.Status.Detail, StringComparison.Ordinal);
+        Assert.NotNull((await etcd.Maintenance.StatusAsync(new(), EtcdCaller.Patient)).Header);
+        using var elsewhere = await WatchAsync(new EtcdCaller(other.CreateCallInvoker()));
 
-            first.Dispose();
-            await Patiently.UntilAsync(async () => await Record.ExceptionAsync(() => etcd.KeepAliveAsync()) is null,
-                "the closed stream has made room");
-        }
-        await home.DisposeAsync();
+        first.Dispose();
+        await Patiently.UntilAsync(async () => await Record.ExceptionAsync(() => etcd.KeepAliveAsync()) is null,
+            "the closed stream has made room");
     }
 
     private static async Task<EtcdWatchCall> WatchAsync(EtcdCaller etcd)

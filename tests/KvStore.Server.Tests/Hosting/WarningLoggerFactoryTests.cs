@@ -8,7 +8,6 @@ using KvStore.Server.Hosting;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;

@@ -41,7 +41,7 @@ internal sealed class ApiClient(HttpClient http, string endpoint, string keyspac
     {
         using var request = CreateRequest("GET", path, null, headers);
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-        using var limit = new CancellationTokenSource(EndToEnd.Patiently.Limit);
+        using var limit = new CancellationTokenSource(Patiently.Limit);
         var content = OpenApi.Find("GET", FullPath(path))!["responses"]!["200"]!["content"]!;
         var schema = content[response.EnsureSuccessStatusCode().Content.Headers.ContentType!.MediaType!]!["schema"]!;
         var events = SseParser.Create(await response.Content.ReadAsStreamAsync(), (_, data) => JsonNode.Parse(data)!);

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using KvStore.Client.Diagnostics;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Http;

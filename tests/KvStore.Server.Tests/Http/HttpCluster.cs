@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Http;

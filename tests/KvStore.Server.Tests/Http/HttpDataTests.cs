@@ -38,7 +38,7 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
         var (users, text) = (cluster.Users, new string('x', 100_000));
         await one.PutAsync("a", $$"""{"text":"{{text}}","list":[]}""");
         foreach (var (i, server) in users.Servers.Index())
-            await EndToEnd.Patiently.UntilAsync(
+            await Patiently.UntilAsync(
                 () => server.Node!.Forwarder.TryReach(new((ulong)(2 - i))), "the node can forward in frames");
         foreach (var api in (ApiClient[])[one, two, one, two])
         {

@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Methods;
 using KvStore.Server.Requests;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Http;
 

@@ -1,5 +1,4 @@
 using KvStore.Server.Http;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Http;

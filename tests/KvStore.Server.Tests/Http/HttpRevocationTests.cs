@@ -1,5 +1,4 @@
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Http;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Http;
 

@@ -6,7 +6,6 @@ using KvStore.Client.Locks;
 using KvStore.Client.Users;
 using KvStore.Server.Issuers;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Http;
 using static KvStore.Server.Tests.Access.AccountTests;
 

@@ -1,11 +1,11 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Memory;
-using KvStore.Node.Tests.Memory;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Memory;
 using KvStore.Server.Routes;
+using KvStore.Simulation.World;
 
 namespace KvStore.Server.Tests.Memory;
 

@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Memory;
 

@@ -6,7 +6,6 @@ using KvStore.Server.Http;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Session;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Pipeline;
 using Microsoft.AspNetCore.Http;
 

@@ -1,9 +1,7 @@
-using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using Xunit.Abstractions;
 
@@ -22,19 +20,12 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     private static readonly string Padding = new('k', 4000);
 
     private readonly SingleNode _home = new();
-    private Process _server = null!;
+    private ServerProgram _server = null!;
     private KvClient _client = null!;
 
     public async Task InitializeAsync()
     {
-        var options = _home.Options;
-        _server = Process.Start(new ProcessStartInfo("dotnet",
-        [
-            typeof(KvStoreServer).Assembly.Location, $"--MemoryMebibytesMax={LimitMebibytes}",
-            $"--DataDirectory={options.DataDirectory}", $"--ClientAddress={options.ClientAddress}",
-            $"--PeerAddress={options.PeerAddress}", $"--HttpAddress={options.HttpAddress}", "--WalSegmentMebibytes=4",
-            "--DiskReserveMebibytes=1", "--LogLevels=fail",
-        ]))!;
+        _server = _home.LaunchProcess([$"--MemoryMebibytesMax={LimitMebibytes}", "--LogLevels=fail"]);
         await Patiently.UntilAsync(
             async () => await Record.ExceptionAsync(async () => _client = await _home.ConnectAsync()) is null,
             "the server has started");
@@ -48,9 +39,8 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
 
     private async Task KillAsync()
     {
-        _server.Kill();
-        await _server.WaitForExitAsync();
-        _server.Dispose();
+        await _server.DisposeAsync();
+        foreach (var line in _server.Output.Concat(_server.Errors)) output.WriteLine(line);
         if (_client is not null) await _client.DisposeAsync();
     }
 
@@ -168,12 +158,12 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     private async Task ReportAsync(string moment)
     {
         var memory = await MemoryAsync();
-        _server.Refresh();
-        var peak = _server.PeakWorkingSet64 >> 20;
+        _server.Process.Refresh();
+        var peak = _server.Process.PeakWorkingSet64 >> 20;
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{moment}: peak {peak} MiB, {memory.Level}, ")
             + string.Join(' ', memory.BytesByUse.Select(use => $"{use.Key}={use.Value >> 20}")));
         // File-backed pages do not count, because the kernel evicts them before it kills a process for lack of memory.
-        var files = File.ReadLines($"/proc/{_server.Id}/status")
+        var files = File.ReadLines($"/proc/{_server.Process.Id}/status")
             .Single(line => line.StartsWith("RssFile:", StringComparison.Ordinal));
         var fileMebibytes = long.Parse(files["RssFile:".Length..^"kB".Length], CultureInfo.InvariantCulture) >> 10;
         Assert.InRange(peak - fileMebibytes, 0, LimitMebibytes - 1);

@@ -1,9 +1,7 @@
 using System.Reflection;
 using KvStore.Client;
 using KvStore.Client.Transactions;
-using KvStore.Node.Tests.Memory;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
+using KvStore.Simulation.World;
 
 namespace KvStore.Server.Tests.Memory;
 
@@ -16,23 +14,15 @@ public sealed class PagedDeletionTests : IAsyncLifetime
     private const int Keys = 20_000;
 
     private readonly SingleNode _home = new();
-    private KvStoreServer _server = null!;
 
     public async Task InitializeAsync()
     {
-        _server = new KvStoreServer(_home.Options with { IndexMemoryMebibytes = 1 }, NullLoggerFactory.Instance)
-        {
-            OwnProcess = new DrivenGauge { LimitBytes = 64 << 20, Live = 0.65 },
-        };
-        await _server.StartAsync(CancellationToken.None);
-        await Patiently.UntilAsync(() => _server.NotReadyReason is null, "the node is ready");
+        _home.Options = _home.Options with { IndexMemoryMebibytes = 1 };
+        _home.Host.Memory = new DrivenGauge { LimitBytes = 64 << 20, Live = 0.65 };
+        await _home.InitializeAsync();
     }
 
-    public async Task DisposeAsync()
-    {
-        await _server.DisposeAsync();
-        await _home.DisposeAsync();
-    }
+    public Task DisposeAsync() => _home.DisposeAsync();
 
     [Fact]
     public async Task An_interval_that_does_not_fit_is_refused_as_a_transaction_but_deleted_in_pieces()
@@ -41,7 +31,7 @@ public sealed class PagedDeletionTests : IAsyncLifetime
         var (prefix, padding) = (KvRange.Prefix("a/"), new string('k', 990));
         foreach (var some in Enumerable.Range(0, Keys).Chunk(500))
             await Task.WhenAll(some.Select(number => client.PutAsync($"a/{number}{padding}", "").AsTask()));
-        await Patiently.UntilAsync(() => _server.Node!.UncachedIndexBytes > 0, "some keys are only on disk");
+        await Patiently.UntilAsync(() => _home.Server.Node!.UncachedIndexBytes > 0, "some keys are only on disk");
 
         var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(async () =>
             await client.Transaction().Then(KvOperation.Delete(prefix)).CommitAsync());

@@ -1,8 +1,6 @@
-using KvStore.Node.Tests.Memory;
 using KvStore.Server.Memory;
-using KvStore.Server.Tests.EndToEnd;
+using KvStore.Simulation.World;
 using KvStore.Storage.Engine.Caching;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Memory;
 
@@ -20,13 +18,9 @@ public sealed class RecordCacheNodeTests : IAsyncLifetime
     [Theory, InlineData(-1, true), InlineData(0, false)]
     public async Task The_status_and_the_metrics_show_the_cache(int mebibytes, bool isOn)
     {
-        var options = _node.Options with { RecordMemoryMebibytes = 16, RecordCacheMebibytes = mebibytes };
-        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance)
-        {
-            OwnProcess = new DrivenGauge { Live = 0.25 },
-        };
-        await server.StartAsync(CancellationToken.None);
-        await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
+        _node.Options = _node.Options with { RecordMemoryMebibytes = 16, RecordCacheMebibytes = mebibytes };
+        _node.Host.Memory = new DrivenGauge { Live = 0.25 };
+        await _node.InitializeAsync();
         await using var client = await _node.ConnectAsync();
         var value = new string('v', ValueBytes);
         await client.PutAsync("a/old", value);

@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Client.Leases;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Memory;
 

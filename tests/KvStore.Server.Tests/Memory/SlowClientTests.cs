@@ -5,7 +5,6 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Node.Memory;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using Etcd3 = KvStore.Etcd.V3;
 

@@ -2,11 +2,9 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Node.Memory;
-using KvStore.Node.Tests.Memory;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
-using Microsoft.Extensions.Logging.Abstractions;
+using KvStore.Simulation.World;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 
 namespace KvStore.Server.Tests.Memory;
@@ -19,7 +17,6 @@ public sealed class SmallNodeTests : IAsyncLifetime
 {
     private readonly SingleNode _home = new();
     private readonly DrivenGauge _gauge = new() { LimitBytes = 256 << 20, Live = 0.5 };
-    private KvStoreServer _server = null!;
     private GrpcChannel _channel = null!;
 
     private EtcdCaller Etcd => new(_channel.CreateCallInvoker());
@@ -27,16 +24,15 @@ public sealed class SmallNodeTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _home.Options = EtcdNode.WithLongTimeouts(_home.Options);
-        _server = new KvStoreServer(_home.Options, NullLoggerFactory.Instance) { OwnProcess = _gauge };
-        await _server.StartAsync(CancellationToken.None);
-        await Patiently.UntilAsync(() => _server.NotReadyReason is null, "the node is ready");
+        _home.Host.Memory = _gauge;
+        await _home.InitializeAsync();
         _channel = EtcdNode.Dial(_home.Endpoint);
     }
 
     public async Task DisposeAsync()
     {
         _channel.Dispose();
-        await _server.DisposeAsync();
+        await _home.CrashAsync();
         await _home.DisposeAsync();
     }
 
@@ -146,7 +142,7 @@ public sealed class SmallNodeTests : IAsyncLifetime
     {
         var embedded = new SingleNode();
         Assert.Contains("expected at least 256MiB", Assert.Throws<ConfigurationException>(() =>
-            new KvStoreServer(embedded.Options with { MemoryMebibytesMax = 255 }, NullLoggerFactory.Instance)).Message,
+            embedded.Host.Create(embedded.Options with { MemoryMebibytesMax = 255 })).Message,
             StringComparison.Ordinal);
         embedded.Options = embedded.Options with { MemoryMebibytesMax = 256 };
         await embedded.InitializeAsync();
@@ -158,7 +154,7 @@ public sealed class SmallNodeTests : IAsyncLifetime
     private Task FillAsync(double live, MemoryLevel level)
     {
         _gauge.Live = live;
-        return Patiently.UntilAsync(() => _server.Node!.Memory.Level == level, $"the level is {level}");
+        return Patiently.UntilAsync(() => _home.Server.Node!.Memory.Level == level, $"the level is {level}");
     }
 
     private static void AssertShort(RpcException error, string consequence)

@@ -6,7 +6,6 @@ using Grpc.Net.Client;
 using KvStore.Protocol;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.WebConsole;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;

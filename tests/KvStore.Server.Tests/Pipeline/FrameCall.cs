@@ -6,7 +6,6 @@ using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.Server.Access;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Pipeline;
 

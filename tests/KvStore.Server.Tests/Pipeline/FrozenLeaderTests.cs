@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Net.Client;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Http;
 using KvStore.StateMachine.Placement;
 

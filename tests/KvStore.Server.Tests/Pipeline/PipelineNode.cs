@@ -1,4 +1,3 @@
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Http;
 
 namespace KvStore.Server.Tests.Pipeline;

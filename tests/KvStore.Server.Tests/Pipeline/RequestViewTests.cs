@@ -1,5 +1,4 @@
 using KvStore.Node;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Pipeline;
 

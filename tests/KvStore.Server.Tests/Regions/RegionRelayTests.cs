@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using KvStore.Client;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Regions;
 
@@ -38,7 +36,7 @@ public sealed class RegionRelayTests
     public void A_round_trip_without_listen_addresses_is_refused()
     {
         var options = new KvStoreServerOptions { Region = "eu", TestRoundTripMilliseconds = 60 };
-        var error = Assert.Throws<ConfigurationException>(() => new KvStoreServer(options, NullLoggerFactory.Instance));
+        var error = Assert.Throws<ConfigurationException>(() => new NodeHost().Create(options));
         Assert.Contains("use kvctl local up --round-trip", error.Message, StringComparison.Ordinal);
     }
 }

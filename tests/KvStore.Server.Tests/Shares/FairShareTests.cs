@@ -1,7 +1,6 @@
 using System.Net.Security;
 using KvStore.Client;
 using KvStore.Client.Locks;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Tls;
 
 namespace KvStore.Server.Tests.Shares;

@@ -4,7 +4,6 @@ using KvStore.Client;
 using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Logging.Abstractions;
 using HealthClient = Grpc.Health.V1.Health.HealthClient;
 

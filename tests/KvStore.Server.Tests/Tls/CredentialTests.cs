@@ -1,5 +1,4 @@
 using KvStore.Protocol.Tls;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using KvStore.Server.Hosting;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
 

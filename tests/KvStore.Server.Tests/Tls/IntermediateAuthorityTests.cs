@@ -4,7 +4,6 @@ using System.Security.Cryptography.X509Certificates;
 using KvStore.Client;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Transport;
 using KvStore.Server.Tls;
 using Microsoft.Extensions.Logging.Abstractions;

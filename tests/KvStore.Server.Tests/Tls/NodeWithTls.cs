@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using KvStore.Client;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 

@@ -6,7 +6,6 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Http;
 using KvStore.Server.Tests.Issuers;
 using static KvStore.Server.Tests.Access.AccountTests;

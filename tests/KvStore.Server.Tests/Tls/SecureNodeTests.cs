@@ -1,6 +1,5 @@
 using System.Net.Security;
 using KvStore.Client;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 

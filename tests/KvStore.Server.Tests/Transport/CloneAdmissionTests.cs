@@ -5,7 +5,6 @@ using KvStore.Raft;
 using KvStore.Server.Hosting;
 using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Transport;
 using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;

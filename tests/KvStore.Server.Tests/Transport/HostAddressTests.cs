@@ -6,7 +6,6 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
 using KvStore.Server.Hosting;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 

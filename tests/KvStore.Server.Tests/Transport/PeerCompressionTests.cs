@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Text;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Transport;
 using KvStore.Tests;
 

@@ -1,7 +1,6 @@
 using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Tests.Tls;
 using KvStore.Server.Transport;
 
 namespace KvStore.Server.Tests.Transport;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Protocol;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Transport;
 

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.WebConsole;
 

@@ -1,7 +1,7 @@
 namespace KvStore.Tests.Platform;
 
 /// <summary>A test that is skipped on other systems and in the portable mode.</summary>
-internal sealed class LinuxFactAttribute : FactAttribute
+public sealed class LinuxFactAttribute : FactAttribute
 {
     public LinuxFactAttribute(string feature) =>
         Skip = TestPlatform.IsLinux ? null : $"The test needs Linux for {feature}.";

@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 namespace KvStore.Tests.Platform;
 
 /// <summary>The platform whose code the tests run.</summary>
-internal static class TestPlatform
+public static class TestPlatform
 {
     /// <summary>False on other systems and in the portable mode.</summary>
     [SupportedOSPlatformGuard("linux")]

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Protocol.V1;
-using KvStore.Server.Configuration;
 
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
@@ -28,10 +27,7 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
     {
         // For this client, every advertised address leads to a port where nothing listens.
         SingleNode[] homes = [_first, _second];
-        FounderOptions[] founders = [.. homes.Select((home, i) => new FounderOptions
-        {
-            NodeId = (ulong)i + 1, ClientAddress = home.Options.ClientAddress, PeerAddress = home.Options.PeerAddress,
-        })];
+        var founders = SingleNode.FoundersOf(homes);
         foreach (var (i, home) in homes.Index())
             home.Options = home.Options with
             {

@@ -1,10 +1,8 @@
 using Grpc.Net.Client;
 using KvStore.Client;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
@@ -22,7 +20,6 @@ internal sealed class AgeingCluster : IAsyncDisposable
     private readonly TestAuthority _authority = new();
     private readonly AgeingClock _nodeClock = new();
     private readonly ClientClock _clientClock = new();
-    private readonly List<KvStoreServer> _servers = [];
     private readonly List<KvClient> _clients = [];
     private readonly List<IDisposable> _opened = [];
     private DateTimeOffset _renewalDue;
@@ -30,10 +27,7 @@ internal sealed class AgeingCluster : IAsyncDisposable
 
     public async Task StartAsync()
     {
-        FounderOptions[] founders = [.. _homes.Select((home, i) => new FounderOptions
-        {
-            NodeId = (ulong)i + 1, ClientAddress = home.Options.ClientAddress, PeerAddress = home.Options.PeerAddress,
-        })];
+        var founders = SingleNode.FoundersOf(_homes);
         foreach (var (i, home) in _homes.Index())
             home.Options = _authority.Secure(home.Options with
             {
@@ -43,10 +37,8 @@ internal sealed class AgeingCluster : IAsyncDisposable
                 BalanceNewCluster = false,
             }, TlsMode.Required);
         RenewCertificates();
-        _servers.AddRange(
-            _homes.Select(home => new KvStoreServer(home.Options, NullLoggerFactory.Instance, _nodeClock, _nodeClock)));
-        await Task.WhenAll(_servers.Select(server => server.StartAsync(CancellationToken.None)));
-        await Patiently.UntilAsync(() => _servers.All(server => server.NotReadyReason is null), "the nodes are ready");
+        foreach (var home in _homes) (home.Host.Clock, home.Host.WallClock) = (_nodeClock, _nodeClock);
+        await Task.WhenAll(_homes.Select(home => home.InitializeAsync()));
         await using var root = CreateClient(password: null);
         await root.Cluster.UpgradeAsync();
         await root.Users.InitializeAsync("root", Password);
@@ -85,14 +77,14 @@ internal sealed class AgeingCluster : IAsyncDisposable
         if (_nodeClock.GetUtcNow() >= _renewalDue) RenewCertificates();
         _nodeClock.Advance(time);
         _clientClock.Advance(time);
-        Assert.All(_servers, server => Assert.True(server.Tls!.Ends > _nodeClock.GetUtcNow()));
+        Assert.All(_homes, home => Assert.True(home.Server.Tls!.Ends > _nodeClock.GetUtcNow()));
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var client in _clients) await client.DisposeAsync();
         foreach (var opened in _opened) opened.Dispose();
-        foreach (var server in _servers) await server.DisposeAsync();
+        foreach (var home in _homes) await home.CrashAsync();
         foreach (var home in _homes) await home.DisposeAsync();
         _authority.Dispose();
     }
@@ -108,7 +100,7 @@ internal sealed class AgeingCluster : IAsyncDisposable
         // same content.
         for (var check = 0; check < 2; check++)
         {
-            foreach (var server in _servers) server.Tls!.PollFiles();
+            foreach (var home in _homes) home.Server?.Tls!.PollFiles();
             foreach (var client in _clients) client.Credentials!.PollFiles();
         }
     }

@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Threading.Channels;
 using KvStore.Client;
 using KvStore.Client.Recipes;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using KvStore.Client;
 using KvStore.Client.Recipes;
-using KvStore.Client.Tests.Fakes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

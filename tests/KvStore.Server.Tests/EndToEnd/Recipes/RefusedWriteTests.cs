@@ -1,7 +1,6 @@
 using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Server.Tests.Etcd;
-using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;

@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Client.Recipes;
-using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Client;
 using KvStore.Client.Recipes;
-using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;

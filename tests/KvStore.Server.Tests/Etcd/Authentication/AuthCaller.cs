@@ -2,7 +2,6 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 using Lock = KvStore.Etcd.V3.Locking.Lock;

@@ -3,7 +3,6 @@ using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Etcd;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using static KvStore.Server.Tests.Etcd.Authentication.AuthCaller;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;

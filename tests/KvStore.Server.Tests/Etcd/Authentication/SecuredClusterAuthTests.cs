@@ -4,7 +4,6 @@ using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Etcd;
 using KvStore.Server.Tests.Access;
-using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Server.Tests.Etcd.Authentication.AuthCaller;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
 using AlarmAction = KvStore.Etcd.V3.AlarmRequest.Types.AlarmAction;

@@ -42,7 +42,7 @@ public sealed class EtcdLeaseTests(EtcdNode node) : IClassFixture<EtcdNode>
         var lease = await _etcd.GrantAsync(ttl: -1);
 
         Assert.Equal(2, lease.TTL);
-        await EndToEnd.Patiently.UntilAsync(
+        await Patiently.UntilAsync(
             async () => (await _etcd.TimeToLiveAsync(lease.ID)).TTL == -1, "it expires");
     }
 }

@@ -1,6 +1,5 @@
 using Grpc.Net.Client;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd.Data;
 

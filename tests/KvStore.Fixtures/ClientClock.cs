@@ -1,4 +1,4 @@
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// A <c>TimeProvider</c> that adds offsets to the system clocks. A test can advance the monotonic clock to make distant

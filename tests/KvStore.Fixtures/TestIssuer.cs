@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using KvStore.Server.Issuers;
 using KvStore.StateMachine.Protos.Commands;
 
-namespace KvStore.Server.Tests.Issuers;
+namespace KvStore.Fixtures;
 
 /// <summary>Signs tokens, including invalid ones, without the library that verifies them.</summary>
 internal sealed class TestIssuer(string url, TimeProvider? clock = null, string keyId = "one")

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Logging;
 
-namespace KvStore.Server.Tests.Tls;
+namespace KvStore.Fixtures;
 
 /// <summary>Records log lines, so that a test can inspect them or wait for them.</summary>
 internal sealed class LineLog : ILogger, ILoggerFactory

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace KvStore.Server.Tests.EndToEnd;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// Waits for a condition by polling. The time limit is generous, because it only keeps a bug from hanging the test run.

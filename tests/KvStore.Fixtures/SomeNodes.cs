@@ -1,7 +1,8 @@
+using KvStore.Server;
 using KvStore.Server.Configuration;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Server.Tests.EndToEnd;
+namespace KvStore.Fixtures;
 
 /// <summary>A cluster of several nodes in this process.</summary>
 public sealed class SomeNodes : IAsyncDisposable
@@ -25,13 +26,7 @@ public sealed class SomeNodes : IAsyncDisposable
         Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null)
     {
         var nodes = new SomeNodes(count);
-        FounderOptions[] founders = [
-            .. nodes._homes.Select(
-                (home, i) => new FounderOptions
-                {
-                    NodeId = (ulong)i + 1, ClientAddress = home.Options.ClientAddress,
-                    PeerAddress = home.Options.PeerAddress,
-                })];
+        var founders = SingleNode.FoundersOf(nodes._homes);
         for (var i = 0; i < founders.Length; i++) nodes._homes[i].Options = nodes._homes[i].Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = replicas,

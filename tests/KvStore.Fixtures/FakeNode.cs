@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>What happens to one batch or unary operation at a node.</summary>
 public enum Fate

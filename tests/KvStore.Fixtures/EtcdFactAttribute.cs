@@ -1,4 +1,4 @@
-namespace KvStore.Grpc.Tests.Etcd;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// A test that needs the program etcd. Without it the test is skipped, or fails if <c>KVSTORE_REQUIRE_INTEROP=1</c>.

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Grpc.Net.Client;
 using KvStore.Jepsen.Processes;
 
-namespace KvStore.Grpc.Tests.Etcd;
+namespace KvStore.Fixtures;
 
 /// <summary>A real etcd with one member and an empty store, on loopback.</summary>
 internal sealed class EtcdProcess : IAsyncDisposable

@@ -1,4 +1,4 @@
-namespace KvStore.Server.Tests;
+namespace KvStore.Fixtures;
 
 internal static class TestPaths
 {

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using KvStore.Client;
 using KvStore.Server.Configuration;
 
-namespace KvStore.Server.Tests.Tls;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// A test CA that issues valid and invalid certificates as files in a directory, which is deleted on disposal.

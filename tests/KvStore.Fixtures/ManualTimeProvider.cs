@@ -1,4 +1,4 @@
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// A monotonic clock that begins at 0 and that a test moves. Timers fire within <see cref="AdvanceTo"/>, each at its

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
 
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 internal sealed class FakeClusterService(ulong id, FakeCluster cluster) : Protocol.V1.Cluster.ClusterBase
 {

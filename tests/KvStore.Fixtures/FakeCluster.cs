@@ -1,4 +1,5 @@
 using System.Net;
+using KvStore.Client;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
 using Microsoft.AspNetCore.Builder;
@@ -9,7 +10,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>Nodes on loopback sockets that share one state instead of replicating it.</summary>
 internal sealed class FakeCluster : IAsyncDisposable

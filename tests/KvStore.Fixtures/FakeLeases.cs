@@ -4,7 +4,7 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using Lock = KvStore.Protocol.V1.Locking.Lock;
 
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>The fake node's response to a keep-alive.</summary>
 internal enum Renewal

@@ -3,7 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
 
-namespace KvStore.Client.Tests.Fakes;
+namespace KvStore.Fixtures;
 
 /// <summary>
 /// The state that a real cluster would replicate: keys, ranges and sessions. It applies each write id once, and counts

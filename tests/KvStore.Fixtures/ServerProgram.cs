@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace KvStore.Server.Tests.EndToEnd;
+namespace KvStore.Fixtures;
 
 /// <summary>Runs the server as users do, in a separate process with arguments and environment variables.</summary>
 internal sealed class ServerProgram : IAsyncDisposable
@@ -17,7 +17,7 @@ internal sealed class ServerProgram : IAsyncDisposable
             .. arguments];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
             WorkingDirectory = directory ?? Path.GetTempPath(),
         };
         foreach (var (name, value) in environment ?? new Dictionary<string, string>()) start.Environment[name] = value;
@@ -27,6 +27,8 @@ internal sealed class ServerProgram : IAsyncDisposable
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
+
+    public Process Process => _process;
 
     public IReadOnlyCollection<string> Output => _output;
 

@@ -1,13 +1,16 @@
 using KvStore.Client;
 using KvStore.Jepsen.Processes;
+using KvStore.Server;
 using KvStore.Server.Configuration;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
-namespace KvStore.Server.Tests.EndToEnd;
+namespace KvStore.Fixtures;
 
-/// <summary>An in-process single-node cluster with real sockets and a real disk.</summary>
+/// <summary>
+/// A node with its own ports and data directory, which runs in the test's process or as a separate process. By default
+/// it forms a cluster by itself.
+/// </summary>
 public sealed class SingleNode : IAsyncLifetime
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-server-").FullName;
@@ -39,14 +42,37 @@ public sealed class SingleNode : IAsyncLifetime
     public string OtherSpareAddress => $"127.0.0.1:{_ports[4]}";
 
     /// <summary>The loggers that the node uses from its next start on. Null disables logging.</summary>
-    public ILoggerFactory? Loggers { get; set; }
+    public ILoggerFactory? Loggers { get => Host.Loggers; set => Host.Loggers = value; }
+
+    /// <summary>The disk, clocks and limits that the node uses from its next start on.</summary>
+    internal NodeHost Host { get; } = new();
 
     /// <summary>The server, which is available only while the node runs.</summary>
     public KvStoreServer Server => _server!;
 
     public string Endpoint => $"http://{Options.ClientAddress}";
 
-    public async Task InitializeAsync() => _server = await StartAsync(Options, FileSystems.ForThisPlatform(), Loggers);
+    public async Task InitializeAsync() => _server = await Host.StartAsync(Options);
+
+    /// <summary>
+    /// Starts a process with this node's addresses, directory and disk sizes. Other settings come from the arguments.
+    /// </summary>
+    internal ServerProgram LaunchProcess(string[] arguments, Dictionary<string, string>? environment = null) => new(
+    [
+        $"--DataDirectory={Options.DataDirectory}", $"--ClientAddress={Options.ClientAddress}",
+        $"--PeerAddress={Options.PeerAddress}", $"--HttpAddress={Options.HttpAddress}",
+        $"--WalSegmentMebibytes={Options.WalSegmentMebibytes}",
+        $"--DiskReserveMebibytes={Options.DiskReserveMebibytes}", .. arguments,
+    ], environment);
+
+    /// <summary>Lists the nodes as the initial members of one cluster, with ids from 1.</summary>
+    public static FounderOptions[] FoundersOf(params SingleNode[] nodes) =>
+    [
+        .. nodes.Select((node, i) => new FounderOptions
+        {
+            NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress, PeerAddress = node.Options.PeerAddress,
+        }),
+    ];
 
     /// <summary>Connects a client whose timeouts are long enough for a busy machine.</summary>
     /// <param name="time">The client's clock, or null for the system clock.</param>
@@ -89,28 +115,15 @@ public sealed class SingleNode : IAsyncLifetime
     }
 
     /// <summary>Starts a node and waits until it serves.</summary>
-    public static Task<KvStoreServer> StartAsync(KvStoreServerOptions options) =>
-        StartAsync(options, FileSystems.ForThisPlatform());
+    public static Task<KvStoreServer> StartAsync(KvStoreServerOptions options) => new NodeHost().StartAsync(options);
 
     /// <summary>Starts a node on a file system that the test supplies, and waits until it serves.</summary>
-    internal static async Task<KvStoreServer> StartAsync(KvStoreServerOptions options, IFileSystem disk,
-        ILoggerFactory? loggers = null, TimeProvider? wallClock = null)
-    {
-        var server =
-            new KvStoreServer(options, loggers ?? NullLoggerFactory.Instance, null, wallClock ?? TimeProvider.System)
-            {
-                Files = disk,
-            };
-        try
-        {
-            await server.StartAsync(CancellationToken.None);
-            await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-            return server;
-        }
-        catch
-        {
-            await server.DisposeAsync();
-            throw;
-        }
-    }
+    internal static Task<KvStoreServer> StartAsync(KvStoreServerOptions options, IFileSystem disk,
+        ILoggerFactory? loggers = null, TimeProvider? wallClock = null) =>
+        new NodeHost { Disk = disk, Loggers = loggers, WallClock = wallClock }.StartAsync(options);
+
+    /// <inheritdoc cref="NodeHost.LaunchAsync"/>
+    public static Task<KvStoreServer> LaunchAsync(KvStoreServerOptions options, ILoggerFactory? loggers = null,
+        CancellationToken cancellationToken = default) =>
+        new NodeHost { Loggers = loggers }.LaunchAsync(options, cancellationToken);
 }

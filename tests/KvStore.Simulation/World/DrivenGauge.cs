@@ -1,12 +1,12 @@
 using KvStore.Node.Memory;
 using KvStore.Storage.Engine.Caching;
 
-namespace KvStore.Node.Tests.Memory;
+namespace KvStore.Simulation.World;
 
 /// <summary>
 /// A fake memory gauge. A test sets the amounts of live data and garbage, as fractions of the memory limit.
 /// </summary>
-internal sealed class DrivenGauge : IMemoryGauge
+public sealed class DrivenGauge : IMemoryGauge
 {
     public double Live { get; set; }
     public double Garbage { get; set; }
