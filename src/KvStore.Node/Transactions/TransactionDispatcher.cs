@@ -21,7 +21,7 @@ internal sealed class TransactionDispatcher
     public TransactionDispatcher(CallWorkers workers, BlockedReads reads, HandOffWaits handOffWaits,
         TransactionServices services)
     {
-        (_workers, _services, Reads) = (workers, services, reads);
+        (_workers, _services) = (workers, services);
         var (first, view, time) = (workers.All[0], services.View, services.Time);
         KeyLocks = new KeyLockOperations(() => view().Map, first, new Participants(view, first, time),
             new AttemptIds(services.Options.Id, services.WallClock), handOffWaits, Owners, time);
@@ -36,8 +36,6 @@ internal sealed class TransactionDispatcher
     public TransactionCounts Counts => _services.Counts;
 
     public LockOwners Owners => _services.Owners;
-
-    public BlockedReads Reads { get; }
 
     public KeyLockOperations KeyLocks { get; }
 
