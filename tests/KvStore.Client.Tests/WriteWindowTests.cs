@@ -1,6 +1,4 @@
 using KvStore.Client.Internal.Transport;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests;
 

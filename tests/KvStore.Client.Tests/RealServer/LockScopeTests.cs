@@ -7,7 +7,6 @@ using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.RealServer;
 

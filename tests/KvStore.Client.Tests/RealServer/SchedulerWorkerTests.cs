@@ -1,5 +1,4 @@
 using KvStore.Client.Recipes;
-using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using KvStore.Client.Tests.Fakes;
-using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Client.Tests.Watching;
 

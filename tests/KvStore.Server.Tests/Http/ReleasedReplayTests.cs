@@ -2,7 +2,6 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Net.Client;
 using KvStore.Protocol.V1;
-using KvStore.Server.Tests.EndToEnd;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Http;
