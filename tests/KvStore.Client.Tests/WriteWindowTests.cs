@@ -19,9 +19,9 @@ public sealed class WriteWindowTests : IAsyncLifetime
         _client = await _cluster.ConnectAsync(KvTransport.Unary,
             o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (_clock, Attempt, 20 * Attempt));
         await _client.PutAsync("a", "0");
-        _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, WriteWindow.SizeMin)]);
-        _unanswered = IncrementAsync(WriteWindow.SizeMin);
-        await Patiently.UntilAsync(() => _cluster.Node(1).Silenced.CurrentCount == WriteWindow.SizeMin, "all arrive");
+        _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, WriteWindow.InitialSize)]);
+        _unanswered = IncrementAsync(WriteWindow.InitialSize);
+        await Patiently.UntilAsync(() => _cluster.Node(1).Silenced.CurrentCount == WriteWindow.InitialSize, "sent");
     }
 
     public async Task DisposeAsync()

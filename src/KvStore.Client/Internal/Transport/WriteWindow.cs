@@ -5,15 +5,18 @@ namespace KvStore.Client.Internal.Transport;
 /// otherwise wait in the node, where its attempts time out and are repeated until none completes. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The window grows while writes wait and responses are prompt, so it does not limit the rate to a distant node.
+/// While writes wait, each prompt response enlarges the window, so it does not limit the rate to a distant node. Each
+/// slow or failed attempt shrinks it.
 /// </remarks>
 internal sealed class WriteWindow
 {
-    public const int SizeMin = 128;
+    public const int InitialSize = 128;
+
+    private const int SizeMin = 16;
 
     private readonly Lock _gate = new();
     private readonly LinkedList<Operation> _waiting = [];
-    private int _size = SizeMin, _inFlight;
+    private int _size = InitialSize, _inFlight;
     /// <summary>When a write last succeeded, or the window last ceased to be idle.</summary>
     private long _progressAt;
 
@@ -24,7 +27,7 @@ internal sealed class WriteWindow
         {
             if (_waiting.Count == 0 && _inFlight < _size)
             {
-                if (_inFlight++ == 0) (_size, _progressAt) = (SizeMin, now);
+                if (_inFlight++ == 0) (_size, _progressAt) = (InitialSize, now);
                 return true;
             }
             // A retry goes first, because its session keeps the results of all later writes until it has completed.
@@ -41,8 +44,7 @@ internal sealed class WriteWindow
         {
             _inFlight--;
             if (result != AttemptResult.Failed) _progressAt = now;
-            if (result != AttemptResult.Prompt) _size = Math.Max(SizeMin, _size - 1);
-            else if (_waiting.Count > 0) _size++;
+            if (_waiting.Count > 0) _size = result == AttemptResult.Prompt ? _size + 1 : Math.Max(SizeMin, _size - 1);
         }
     }
 
