@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace KvStore.Server.Hosting;
 
@@ -42,15 +41,8 @@ internal sealed class HttpVersionSwitch
         }
 
         if (isHttp2 is false) EnableKeepAlive(connection);
-        // HTTP/2 needs Kestrel's pipe, which combines the responses of concurrent calls into one system call.
-        if (isHttp2 is true || HasNegotiatedHttp2(connection))
-            connection.Features.Get<DirectSendPipe>()?.SwitchToPipe();
         await (isHttp2 is true ? _plainHttp2! : next)(connection).ConfigureAwait(false);
     };
-
-    private static bool HasNegotiatedHttp2(ConnectionContext connection) =>
-        connection.Features.Get<ITlsApplicationProtocolFeature>() is { ApplicationProtocol.Span: var name }
-        && name.SequenceEqual("h2"u8);
 
     /// <summary>
     /// Enables TCP keep-alive. HTTP/1.1 has no pings, so only TCP can detect that the client of an idle watch is gone.

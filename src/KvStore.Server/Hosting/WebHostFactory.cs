@@ -62,7 +62,6 @@ internal sealed class WebHostFactory(
         {
             kestrel.Listen(endPoint, listen =>
             {
-                listen.Use(DirectSendPipe.Attach);
                 Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2, limit,
                     PlainConnections.Clients,
                     () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);

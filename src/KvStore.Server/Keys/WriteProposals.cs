@@ -10,8 +10,7 @@ namespace KvStore.Server.Keys;
 /// Batches the proposals of unary writes, because a log entry costs about the same however many writes it holds
 /// (docs/internals/decisions/threads.md). Writes are queued until their number reaches the number of writes in flight.
 /// A thread pool work item then proposes them. Requests that are already in the pool's queue run before that item, so
-/// their writes join the batch. The item also runs the replica loop inline, so no thread has to be woken. A
-/// lone write has nothing to wait for, so its own thread proposes it.
+/// their writes join the batch. The item also runs the replica loop inline, so no thread has to be woken.
 /// </summary>
 internal sealed class WriteProposals : IThreadPoolWorkItem
 {
@@ -61,24 +60,11 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     /// </summary>
     public RoundTrips RoundTrips { get; init; } = new();
 
-    /// <summary>Whether the caller runs on the thread pool, and no other work waits there. Tests replace it.</summary>
-    public Func<bool> IsAloneInPool { get; init; } =
-        static () => Thread.CurrentThread.IsThreadPoolThread && ThreadPool.PendingWorkItemCount == 0;
-
     private bool AreDue =>
         Volatile.Read(ref _waiting) is > 0 and var waiting && waiting >= Volatile.Read(ref _inFlight);
 
-    /// <summary>It may run an iteration of the replica loop, so the caller should hold no lock.</summary>
     public void Add(UnaryWrite write)
     {
-        if (Volatile.Read(ref _inFlight) == 0 && Volatile.Read(ref _waiting) == 0 && IsAloneInPool())
-        {
-            using var turns = InlineWorkerExecution.Collect();
-            Interlocked.Increment(ref _inFlight);
-            Propose(write);
-            return;
-        }
-
         Interlocked.Increment(ref _waiting);
         _writes.Enqueue(write);
         if (AreDue) Queue();
@@ -103,14 +89,9 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
         {
             Interlocked.Increment(ref _inFlight);
             Interlocked.Decrement(ref _waiting);
-            Propose(write);
+            write.ProposedBy = this;
+            _propose(write);
         }
-    }
-
-    private void Propose(UnaryWrite write)
-    {
-        write.ProposedBy = this;
-        _propose(write);
     }
 
     private void OnTimer()

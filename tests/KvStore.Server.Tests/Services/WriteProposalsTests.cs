@@ -19,8 +19,8 @@ public sealed class WriteProposalsTests
     /// Each caller waits for its write before it starts the next write, as real callers do. The case with one caller is
     /// the strictest, because no other caller's write can trigger the proposal of a write that was overlooked.
     /// </summary>
-    [Theory, InlineData(1, false), InlineData(4, true), InlineData(9, false)]
-    public void Every_write_is_proposed_once_whoever_adds_it_when(int callers, bool isAloneInPool)
+    [Theory, InlineData(1), InlineData(4), InlineData(9)]
+    public void Every_write_is_proposed_once_whoever_adds_it_when(int callers)
     {
         const int WritesPerCaller = 20_000;
         var proposals = new WriteProposals(static write =>
@@ -29,7 +29,7 @@ public sealed class WriteProposalsTests
             ThreadPool.UnsafeQueueUserWorkItem(
                 static write => write.Failed(new NodeError(NodeErrorCode.NotLeader, "moved")), (CountedWrite)write,
                 preferLocal: false);
-        }, _timer) { IsAloneInPool = () => isAloneInPool };
+        }, _timer);
         var writes = new CountedWrite[callers, WritesPerCaller];
         var forgotten = 0;
         var threads = Enumerable.Range(0, callers).Select(caller => new Thread(() =>
@@ -70,25 +70,6 @@ public sealed class WriteProposalsTests
             proposals.Add(write);
             AwaitProposal(write);
         }
-    }
-
-    [Theory, InlineData(true), InlineData(false)]
-    public void Only_a_lone_write_is_proposed_on_the_thread_that_adds_it(bool isAloneInPool)
-    {
-        List<bool> onPool = [];
-        var proposals = new WriteProposals(write =>
-        {
-            onPool.Add(Thread.CurrentThread.IsThreadPoolThread);
-            Interlocked.Increment(ref ((CountedWrite)write).Proposed);
-        }, _timer) { IsAloneInPool = () => isAloneInPool };
-
-        foreach (var write in (CountedWrite[])[new(_completions), new(_completions)])
-        {
-            new Thread(() => proposals.Add(write)).Start();
-            AwaitProposal(write);
-        }
-
-        Assert.Equal([!isAloneInPool, true], onPool);
     }
 
     [Fact]
