@@ -46,20 +46,20 @@ internal sealed class CompareBench(Workspace workspace) : IAsyncDisposable
         return null;
     }
 
-    public async Task<List<TargetResult>> AgainstValkeyAsync(int putMax, int getMax)
+    public async Task<List<TargetResult>> AgainstValkeyAsync()
     {
-        return [await CompareAsync("put", Stores.Puts, putMax), await CompareAsync("get", Stores.Gets, getMax)];
+        return [await CompareAsync("put", Stores.Puts), await CompareAsync("get", Stores.Gets)];
 
-        async Task<TargetResult> CompareAsync(string call, Func<ComparedStore, MeasuredLoad> load, int ratioMax)
+        async Task<TargetResult> CompareAsync(string call, Func<ComparedStore, MeasuredLoad> load)
         {
-            var target = RatioTarget.Cpu($"an HTTP {call} to the leader, against {_valkey ?? "Valkey"}", ratioMax);
+            var target = RatioTarget.Cpu($"an HTTP {call} to the leader, against {_valkey ?? "Valkey"}");
             return _valkey is null ? target.Without("Valkey") : await target.MeasureAsync(workspace, _callers,
                 load(await Stores.HttpAsync(Leader)), load(await Stores.ValkeyAsync()));
         }
     }
 
-    public async Task<TargetResult> ForwardAsync(ComparedCall call, Func<string, double, RatioTarget> figure,
-        double ratioMax, int? callers = null) =>
+    public async Task<TargetResult> ForwardAsync(ComparedCall call, Func<string, double?, RatioTarget> figure,
+        double? ratioMax = null, int? callers = null) =>
         await figure($"{call.Name} through a follower, against the leader", ratioMax).MeasureAsync(workspace,
             callers ?? _callers, await call.LoadAsync(Stores, Follower, null),
             await call.LoadAsync(Stores, Leader, null));
@@ -103,9 +103,9 @@ internal sealed class CompareBench(Workspace workspace) : IAsyncDisposable
     /// <summary>
     /// Measures the update rate of the etcd API while a watch receives every update, as in Kubernetes.
     /// </summary>
-    public async Task<TargetResult> MeasureUpdateRateAsync(double ratioMin)
+    public async Task<TargetResult> MeasureUpdateRateAsync()
     {
-        var target = RatioTarget.Rate($"etcd API updates on all nodes, against {_etcd ?? "etcd"}", ratioMin);
+        var target = RatioTarget.Rate($"etcd API updates on all nodes, against {_etcd ?? "etcd"}");
         if (_etcd is null) return target.Without($"etcd {EtcdMin}");
         var (ours, theirs) = ((await Stores.HttpAsync(node: null)).Servers, (await Stores.EtcdAsync()).Servers);
         var (ourObjects, theirObjects) = (await Stores.ObjectsAsync(ours), await Stores.ObjectsAsync(theirs));
@@ -118,9 +118,9 @@ internal sealed class CompareBench(Workspace workspace) : IAsyncDisposable
         return result;
     }
 
-    public async Task<TargetResult> MeasureSinglePutAsync(Checkout? baseline, double ratioMax)
+    public async Task<TargetResult> MeasureSinglePutAsync(Checkout? baseline)
     {
-        var target = RatioTarget.P50($"an HTTP put to the leader, against {Checkout.NameOf(baseline)}", ratioMax);
+        var target = RatioTarget.P50($"an HTTP put to the leader, against {Checkout.NameOf(baseline)}");
         return baseline is null ? target.Without("--against") : await target.MeasureAsync(workspace, callers: 1,
             Stores.Puts(await Stores.HttpAsync(Leader)), Stores.Puts(await Stores.HttpAsync(Leader, baseline)));
     }

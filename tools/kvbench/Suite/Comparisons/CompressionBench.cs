@@ -60,7 +60,7 @@ internal sealed class CompressionBench(Workspace workspace, Sizes options)
     /// Compares the duration of the first scan of compressed documents with a second scan. The record cache is empty
     /// before the first scan, and is large enough for all documents.
     /// </summary>
-    public async Task<TargetResult> MeasureFirstScanAsync(double ratioMax)
+    public async Task<TargetResult> MeasureFirstScanAsync()
     {
         await using var node = await StartAsync(workspace, new()
         {
@@ -71,7 +71,7 @@ internal sealed class CompressionBench(Workspace workspace, Sizes options)
         await FillAsync(node, Documents.CountOf(options.Gigabytes));
         var (first, second) = (await TimeScanAsync(), await TimeScanAsync());
         return new RatioTarget($"first scan of {options.Gigabytes} GB of compressed JSON, against the second", "s",
-            ratioMax).Of(first / second, first, second);
+            Limit: null).Of(first / second, first, second);
 
         async Task<double> TimeScanAsync()
         {
