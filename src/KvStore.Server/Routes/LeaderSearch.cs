@@ -51,6 +51,17 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, RequestContext
             });
     }
 
+    /// <summary>
+    /// Lets later requests start with the node that has served this one after a refusal. A node without a replica of
+    /// the group has no other way to learn its leader.
+    /// </summary>
+    public void RememberServer(NodeId server)
+    {
+        if (_refusals == 0) return;
+        for (var guess = 0; guess < node.Map?.Find(_asked.Group)?.Replicas.Count; guess++)
+            if (node.NodeToAsk(_asked.Group, NodeId.None, guess) == server) guesses.Prefer(_asked.Group, guess);
+    }
+
     /// <summary>Waits for the backoff before the next attempt.</summary>
     /// <exception cref="NodeException">The error is not retryable, or the time for retries is over.</exception>
     public async Task RefusedAsync(NodeError error)

@@ -15,6 +15,8 @@ internal sealed class PreferredNodes
 
     public int Of(GroupId group) => _first.GetValueOrDefault(group);
 
+    public void Prefer(GroupId group, int guess) => _first[group] = guess;
+
     /// <summary>
     /// Advances to the next node if the error has no error trailer, which means that no node responded.
     /// </summary>

@@ -79,7 +79,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
                     if (routing.ExplainsDeadline && effect is CallEffect.Writes or CallEffect.RepeatableWrite)
                         context.ExplainDeadline(Errors.MayBeProposed);
                     var call = new ApiCall<TRequest, TResponse>(context, request, null, responses);
-                    return (await peer.SendAsync(method, call, routing.Headers ?? []).ConfigureAwait(false))!;
+                    var response = await peer.SendAsync(method, call, routing.Headers ?? []).ConfigureAwait(false);
+                    search.RememberServer(next);
+                    return response!;
                 }
                 catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound && !hadMap)
                 {
