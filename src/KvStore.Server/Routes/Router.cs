@@ -34,7 +34,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
     /// <summary>The node of each key that a channel has been presented with.</summary>
     private readonly ConcurrentDictionary<string, NodeId> _presentedKeys = [];
-    private readonly PreferredNodes _guesses = new();
+    /// <summary>They are separate, so that reads which any replica may serve do not follow the leader.</summary>
+    private readonly PreferredNodes _leaders = new(), _replicas = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
@@ -61,7 +62,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     {
         var method = routing.Method ?? MethodTable.Of<TRequest, TResponse>();
         var effect = method.EffectOf(request);
-        var search = new LeaderSearch(node, time, context, _guesses, routing.Forwarding) { Timers = Timers };
+        var guesses = routing.Wanted == ReplicaRequirement.Leader ? _leaders : _replicas;
+        var search = new LeaderSearch(node, time, context, guesses, routing.Forwarding) { Timers = Timers };
         try
         {
             while (true)
@@ -118,7 +120,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         where TRequest : class
         where TResponse : class
     {
-        var guess = _guesses.Of(group);
+        var guess = _replicas.Of(group);
         try
         {
             var peer = PeerOf(node.NodeToAsk(group, NodeId.None, guess));
@@ -126,7 +128,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         }
         catch (RpcException error)
         {
-            _guesses.Failed(group, guess, error);
+            _replicas.Failed(group, guess, error);
             throw;
         }
     }

@@ -28,7 +28,8 @@ public sealed class RemoteLeaderTests
         var without = map.Nodes.Single(node => home.Replicas.All(replica => replica.Node != node.Id));
         await Patiently.UntilAsync(async () =>
         {
-            await client.Cluster.TransferLeadershipAsync(home.Id, home.Replicas[^1].Node);
+            // A repeated request is refused while the transfer is under way.
+            await Record.ExceptionAsync(() => client.Cluster.TransferLeadershipAsync(home.Id, home.Replicas[^1].Node));
             return nodes.Server(home.Replicas[^1].Node).Node!.Leads(new GroupId(home.Id));
         }, "the last replica leads");
         await Patiently.UntilAsync(() => nodes.Server(without.Id).NotReadyReason is null, "the other node is ready");
