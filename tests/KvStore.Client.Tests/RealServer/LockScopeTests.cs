@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
@@ -21,6 +22,15 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
     {
         await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = true });
         await using var client = Connect(new LaggingNode());
+        Assert.Equal($"l@{_name}", (await client.Locks.TryAcquireAsync("l", Long))?.Fence.Lock);
+    }
+
+    [Fact]
+    public async Task The_404_of_a_proxy_does_not_make_a_keyspace_share_its_locks()
+    {
+        await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = true });
+        await using var client = Connect(new ProxyWithoutProbes());
+        await client.PutAsync("a", "1");
         Assert.Equal($"l@{_name}", (await client.Locks.TryAcquireAsync("l", Long))?.Fence.Lock);
     }
 
@@ -54,6 +64,18 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
         Assert.Equal("job", (await scheduler.TryTakeAsync(Long))?.Job);
     }
 
+    [Fact]
+    public async Task A_worker_whose_role_lacks_the_key_of_the_scope_can_wait_beside_a_running_job()
+    {
+        await Root.Keyspaces.CreateAsync(_name);
+        await using var client = Connect(new NarrowRole());
+        var queue = new KvWorkQueue(client, _name);
+        await queue.EnqueueAsync("job");
+        Assert.NotNull(await queue.TryTakeAsync(Long));
+        var jobs = new JobAvailability<KvWorkItem>(client, new QueueTable(client, _name, new()));
+        Assert.True(await jobs.WaitAsync(TimeSpan.Zero, CancellationToken.None));
+    }
+
     private KvClient Connect(Interceptor interceptor) => new([Endpoint],
         new KvClientOptions { Timeout = Patiently.Limit, DefaultKeyspace = _name, Transport = KvTransport.Unary },
         address => new InterceptedChannel(address, interceptor));
@@ -78,6 +100,15 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
                 return response;
             }
         }
+    }
+
+    private sealed class ProxyWithoutProbes : Interceptor
+    {
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation) => request is ProbeRequest
+            ? throw new RpcException(new Status(StatusCode.Unimplemented, "HTTP status code: 404"))
+            : continuation(request, context);
     }
 
     private sealed class NarrowRole : Interceptor

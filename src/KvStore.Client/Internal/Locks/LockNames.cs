@@ -87,8 +87,9 @@ internal sealed class LockNames(ILogger log)
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.NotFound or StatusCode.Unimplemented)
         {
-            // The keyspace does not exist, or the node's release has no keyspaces with their own locks.
-            return false;
+            // The keyspace does not exist, or the node's release has no keyspaces with their own locks. A proxy's
+            // 404 also has the second code, so only a node's map may decide.
+            return await ReadAsync().ConfigureAwait(false) ?? false;
         }
 
         async Task<bool?> ReadAsync() => (await cluster.GetMapAsync(new(), options).ConfigureAwait(false))

@@ -73,10 +73,10 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
 
     private async Task<bool> IsAnyFreeAsync(List<string> locks, CancellationToken cancellationToken)
     {
-        var scope = await JobLockScope.FindAsync(client, source.LockScopeKey).ConfigureAwait(false);
         var calls = new LockCalls(client);
         try
         {
+            var scope = await JobLockScope.FindAsync(client, source.LockScopeKey).ConfigureAwait(false);
             foreach (var name in locks)
             {
                 if (await calls.DescribeAsync(scope.FullName(name), waitingMax: 1, cancellationToken)
@@ -87,7 +87,7 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
         }
         catch (KvPermissionDeniedException)
         {
-            // A worker that may acquire locks but not read them finds out by trying to take the job.
+            // A worker that may acquire locks but not read them or their scope finds out by trying to take the job.
             return true;
         }
     }
