@@ -85,6 +85,6 @@ def main(kv: kvstore.Client, cleanup: ExitStack) -> None:
     assert sum(entry.json()["shipped"] for entry in kv.scan("sales/reports/")) == shipped
 
 
-PLAIN.send("POST", "keyspaces", {"name": "shop", "ownLocks": True})
+PLAIN.send("POST", "keyspaces", {"name": "shop", "ownLocks": True, "ifNotExists": True})
 with kvstore.Client(CONNECTION) as client, ExitStack() as resources:
     main(client, resources)

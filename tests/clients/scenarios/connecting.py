@@ -18,7 +18,7 @@ def mentions(text: str, key: str) -> bool:
 @scenario()
 def a_connection_string_names_nodes_and_settings(stage: Stage) -> None:
     keyspace, kv = f"k{stage.name}", stage.new_client()
-    PLAIN.send("POST", "keyspaces", {"name": keyspace})
+    PLAIN.send("POST", "keyspaces", {"name": keyspace, "ifNotExists": True})
     first, *others = stage.proxy.addresses
     stage.proxy.take_down(0)
     ports = ",".join(address.split(":")[1] for address in others)

@@ -16,7 +16,7 @@ LEAP_DAY = "0 3 29 2 *"
 
 
 def sharing_keyspace(name: str) -> str:
-    PLAIN.send("POST", "keyspaces", {"name": name})
+    PLAIN.send("POST", "keyspaces", {"name": name, "ifNotExists": True})
     return name
 
 

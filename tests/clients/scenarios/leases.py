@@ -69,13 +69,16 @@ def a_lease_is_renewed_through_another_node_if_its_node_freezes(stage: Stage) ->
 
 @scenario()
 def releasing_a_lease_deletes_its_keys(stage: Stage) -> None:
+    unused = stage.kv.lease("unused")
+    stage.kv.release("unused")
+    assert error_of(stage.kv.put, stage.name, "", lease=unused).code == "LEASE_NOT_FOUND"
     lease = stage.kv.lease("lease")
     stage.kv.put(stage.name, "", lease=lease)
     assert [stage.kv.lost("lease"), stage.kv.count(stage.name)] == [False, 1]
     stage.kv.release("lease")
-    assert error_of(stage.kv.put, f"{stage.name}/late", "", lease=lease).code == "LEASE_NOT_FOUND"
-    # A revocation returns before the lease's keys in other groups have been deleted.
+    # A revocation returns before the other groups that use the lease have learned of it.
     wait_until(lambda: stage.kv.count(stage.name) == 0)
+    assert error_of(stage.kv.put, f"{stage.name}/late", "", lease=lease).code == "LEASE_NOT_FOUND"
 
 
 @scenario()

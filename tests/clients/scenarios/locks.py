@@ -27,7 +27,7 @@ def a_lock_excludes_others_and_fences_its_former_holder(stage: Stage) -> None:
 @scenario()
 def the_lock_scope_separates_keyspaces_in_the_same_way_in_all_sdks(stage: Stage) -> None:
     settings = f"DefaultKeyspace=k{stage.name};LockScope=Keyspace"
-    PLAIN.send("POST", "keyspaces", {"name": f"k{stage.name}"})
+    PLAIN.send("POST", "keyspaces", {"name": f"k{stage.name}", "ifNotExists": True})
     stage.kv.lock(stage.name)
     stage.connect_string(PLAIN.endpoints, settings).lock(stage.name, wait=0)
     rival = stage.connect_string(PLAIN.endpoints, settings, stage.rival.driver)

@@ -85,7 +85,7 @@ def a_failed_job_waits_for_its_retry_delay(stage: Stage) -> None:
 @scenario()
 def the_retry_delay_holds_at_the_quota(stage: Stage) -> None:
     keyspace, queue = f"k{stage.name}", stage.name
-    PLAIN.send("POST", "keyspaces", {"name": keyspace, "quotaBytes": 200})
+    PLAIN.send("POST", "keyspaces", {"name": keyspace, "quotaBytes": 200, "ifNotExists": True})
     kv = stage.connect(keyspace=keyspace)
     kv.enqueue(queue, "job")
     fill_to_quota(kv)

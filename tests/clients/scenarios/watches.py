@@ -84,7 +84,7 @@ def a_large_change_reaches_a_slow_consumer_whole(stage: Stage) -> None:
 @scenario(together=True)
 def a_watch_reports_a_position_that_it_cannot_resume(stage: Stage) -> None:
     keyspace, key = f"k{stage.name}", stage.name
-    PLAIN.send("POST", "keyspaces", {"name": keyspace})
+    PLAIN.send("POST", "keyspaces", {"name": keyspace, "ifNotExists": True})
     clients = [stage.connect(driver=driver, keyspace=keyspace) for driver in stage.drivers]
     clients[0].watch(key)
     token = clients[0].resume_token(key)
