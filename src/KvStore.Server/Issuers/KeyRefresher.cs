@@ -24,6 +24,8 @@ internal sealed partial class KeyRefresher(UserTableCache users, UserChanges cha
     /// <summary>The time at which the last fetch of each issuer ended, whether or not it succeeded.</summary>
     private readonly ConcurrentDictionary<string, DateTimeOffset> _checked = [];
     private readonly ConcurrentDictionary<string, (DateTimeOffset Started, Task Done)> _fetches = [];
+    /// <summary>The result of each issuer's last fetch, until the user table is known to have no other keys.</summary>
+    private readonly ConcurrentDictionary<string, IssuerRecord> _unstored = [];
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _starting = new();
 
@@ -38,6 +40,10 @@ internal sealed partial class KeyRefresher(UserTableCache users, UserChanges cha
             || (_checked.TryGetValue(issuer.Name, out var time) && clock.GetUtcNow() - time < RegularInterval)
             ? Task.CompletedTask : fetch;
     }
+
+    /// <summary>Whether the issuer has withdrawn a key that could not yet be removed from the user table.</summary>
+    public bool IsWithdrawn(IssuerRecord issuer, SigningKeyRecord key) => issuer.KeySource != (uint)KeySource.Fixed
+        && _unstored.TryGetValue(issuer.Name, out var fetched) && !fetched.Keys.Contains(key);
 
     /// <summary>
     /// Starts a fetch unless one was started within the interval. The task completes when the latest fetch has ended,
@@ -63,14 +69,18 @@ internal sealed partial class KeyRefresher(UserTableCache users, UserChanges cha
         {
             var fetched = await KeyDiscovery.FetchAsync(known, KeyDiscovery.Timeout, _stopped.Token)
                 .ConfigureAwait(false);
-            while (!fetched.Equals(known) && await users.ReadAsync(_stopped.Token).ConfigureAwait(false) is var table
-                // An issuer that has changed meanwhile is left alone, because its keys may be newer than these.
-                && known.Equals(table.FindIssuer(known.Name)))
+            _unstored[known.Name] = fetched;
+            var table = await users.ReadAsync(_stopped.Token).ConfigureAwait(false);
+            // An issuer that has changed meanwhile is left alone, because its keys may be newer than these.
+            while (!fetched.Equals(known) && known.Equals(table.FindIssuer(known.Name)))
             {
                 var change = new ChangeUsers { Revision = table.State.Revision, Issuers = { fetched } };
                 if (await changes.TryProposeAsync(change, context: null).ConfigureAwait(false))
                     KeysChanged(logger, known.Name, fetched.Keys.Count);
+                table = await users.ReadAsync(_stopped.Token).ConfigureAwait(false);
             }
+            if (table.FindIssuer(known.Name) is not { } stored || stored.Keys.All(fetched.Keys.Contains))
+                _unstored.TryRemove(KeyValuePair.Create(known.Name, fetched));
         }
         catch (Exception e) when (e is IOException or NodeException or OperationCanceledException)
         {

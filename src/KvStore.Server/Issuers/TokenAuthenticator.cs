@@ -31,7 +31,14 @@ internal sealed class TokenAuthenticator(AccessGate gate, KeyRefresher keys, Ide
             Remember(token);
         }
         if (gate.LastUsers.FindIssuer(token.Issuer) is { } issuer)
-            await keys.KeepCurrentAsync(issuer).WaitAsync(cancellationToken).ConfigureAwait(false);
+        {
+            // Another fetch updates the user table, or finds that the issuer has published the key again.
+            var check = keys.IsWithdrawn(issuer, token.Key)
+                ? keys.RefreshAsync(issuer, KeyRefresher.UnknownKeyInterval) : keys.KeepCurrentAsync(issuer);
+            await check.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (keys.IsWithdrawn(issuer, token.Key))
+                return new Caller(CallerKind.BadToken, token.Name, address) { TokenRefusal = TokenErrors.UnknownKey };
+        }
         return await identities.RecordAsync(token.Name).ConfigureAwait(false) is { } failure
             ? new Caller(CallerKind.BadToken, token.Name, address) { TokenRefusal = failure }
             : Caller.Of(token, address);

@@ -24,6 +24,8 @@ internal sealed class VerifiedToken(IssuerRecord issuer, SigningKeyRecord key, s
 
     public string Issuer { get; } = issuer.Name;
 
+    public SigningKeyRecord Key => key;
+
     /// <summary>The holder's user name.</summary>
     public string Name { get; } = ExternalIdentities.NameOf(issuer.Name, subject);
 

@@ -186,7 +186,7 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
     {
         var url = $"http://{cluster.Users.Homes[0].OtherSpareAddress}";
         var issuer = new TestIssuer("https://tenant.test/v2.0/", Clock);
-        var keys = issuer.KeySet;
+        var (keys, changesDuringFetch) = (issuer.KeySet, false);
         using var provider = new HttpListener { Prefixes = { $"{url}/" } };
         provider.Start();
         _ = ServeAsync();
@@ -203,6 +203,11 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
         Clock.Advance(KeyRefresher.UnknownKeyInterval);
         await Patiently.UntilAsync(async () => (await ReadAsync()).Status == 404, "the key is accepted again");
 
+        // The node does not store the keys of an issuer that has changed during the fetch.
+        (keys, changesDuringFetch) = ("""{"keys": []}""", true);
+        Clock.Advance(KeyRefresher.RegularInterval);
+        (await ReadAsync()).Expect(401, "TOKEN_KEY_UNKNOWN");
+
         Task TrustAtAsync(string name) => Issuers.TrustAsync(new KvIssuer
         {
             Name = "elsewhere", Url = name, Audience = TestIssuer.Audience, DiscoveryUrl = $"{url}/document?p=policy",
@@ -214,6 +219,8 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
         {
             while (provider.IsListening && await provider.GetContextAsync() is var call)
             {
+                if (changesDuringFetch && call.Request.RawUrl == "/keys")
+                    await Issuers.GrantAsync("elsewhere", RuleOf("elsewhere", "ann"));
                 var body = call.Request.RawUrl != "/document?p=policy" ? keys
                     : $$"""{"issuer": "{{issuer.Url}}", "jwks_uri": "{{url}}/keys"}""";
                 call.Response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
