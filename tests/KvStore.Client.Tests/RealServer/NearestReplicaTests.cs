@@ -23,7 +23,12 @@ public sealed class NearestReplicaTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _nodes = await SomeNodes.StartAsync(3, replicas: 3, node => node with { Region = $"r{node.NodeId}" });
+        _nodes = await SomeNodes.StartAsync(3, replicas: 3, node => node with
+        {
+            Region = $"r{node.NodeId}",
+            // The tests assign the distances by the leader, so a stall on a busy machine must not change it.
+            ElectionTimeoutMinMilliseconds = 3000, ElectionTimeoutMaxMilliseconds = 6000,
+        });
         _client = new KvClient(_nodes.Endpoints,
             new KvClientOptions
             {
