@@ -19,6 +19,22 @@ simulate() {
   fi
 }
 
+# run_batch RUN...: a simulator uses one core, so the larger sizes run three. Each prints its output in one piece.
+run_batch() {
+  local count=$((factor == 1 ? 1 : 3)) share pid pids=() code=0
+  for share in $(seq $count); do
+    (
+      output=$(printf '%s\n' "$@" | sed -n "$share~${count}p" | tools/simulate --batch 2>&1)
+      status=$?
+      cat <<<"$output"
+      exit $status
+    ) &
+    pids+=($!)
+  done
+  for pid in "${pids[@]}"; do wait "$pid" || code=1; done
+  return $code
+}
+
 # require AMOUNT PATTERN NAME: sums the first numbers of the log lines that match the pattern, and fails if the sum is
 # below AMOUNT times the size factor.
 require() {
@@ -71,8 +87,8 @@ if ((factor > 1)); then
   simulate 2 --from 2001 --spare-nodes --workload counter --clients 2
   simulate 1 --from 2001 --seconds 15 --workload cross
 fi
-printf '%s\n' "${runs[@]}" | tools/simulate --batch >>"$log" 2>&1 || failed=1
-printf '%s\n' "${further_runs[@]}" | tools/simulate --batch || failed=1
+run_batch "${runs[@]}" >>"$log" || failed=1
+run_batch "${further_runs[@]}" || failed=1
 # Only the long form runs the metamorphic test without --updates, because KvStore.Simulation.Tests covers its first
 # seeds.
 [ "${1:-}" != long ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1

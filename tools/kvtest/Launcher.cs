@@ -13,7 +13,8 @@ internal sealed class Launcher : IDisposable
     private const string Wrapper = """
         exec </dev/null >"$1" 2>&1
         [ -z "$KV_OPEN_FILES" ] || ulimit -Sn "$KV_OPEN_FILES"
-        exec env --default-signal=PIPE,INT,QUIT nice -n "$2" timeout --foreground --kill-after 30 50m "${@:3}"
+        if [ "$KV_TEST_SIZE" = full ]; then limit=150m; else limit=50m; fi
+        exec env --default-signal=PIPE,INT,QUIT nice -n "$2" timeout --foreground --kill-after 30 $limit "${@:3}"
         """;
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kvtest");
