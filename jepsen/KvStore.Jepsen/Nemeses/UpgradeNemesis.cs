@@ -15,6 +15,7 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StepTimeMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan MoveUnderFaultsMax = TimeSpan.FromSeconds(20);
 
     /// <summary>The errors of a node that finds a newer cluster version in its checkpoint or in its log.</summary>
     private static readonly string[] VersionErrors =
@@ -110,9 +111,13 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
     {
         var before = await MapAsync(context);
         await context.HoldAsync(1, 3);
-        if (others.Any(nemesis => nemesis is MoveNemesis))
-            await UntilAsync("no range is split, moved or merged",
-                async () => context.IsOver || HasMoved(await MapAsync(context)));
+        if (!others.Any(nemesis => nemesis is MoveNemesis) || await WithinAsync(MoveUnderFaultsMax, IsDoneAsync))
+            return;
+        // On a busy machine, the nodes can be killed faster than they start, so that no move ever completes.
+        using var withoutFaults = await context.ClaimAsync([.. Enumerable.Range(0, context.Nodes)]);
+        await UntilAsync("no range is split, moved or merged", IsDoneAsync);
+
+        async Task<bool> IsDoneAsync() => context.IsOver || HasMoved(await MapAsync(context));
 
         bool HasMoved(KvClusterMap map) => map.Revision > before.Revision && map.Ranges.Any(
             range => range.Epoch > 1 && before.Ranges.All(old => (old.Id, old.Epoch) != (range.Id, range.Epoch)));
@@ -149,11 +154,17 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
 
     private static async Task UntilAsync(string failure, Func<Task<bool>> condition)
     {
+        if (!await WithinAsync(StepTimeMax, condition)) throw new TimeoutException(failure);
+    }
+
+    private static async Task<bool> WithinAsync(TimeSpan limit, Func<Task<bool>> condition)
+    {
         var began = TimeProvider.System.GetTimestamp();
         while (!await condition())
         {
-            if (TimeProvider.System.GetElapsedTime(began) > StepTimeMax) throw new TimeoutException(failure);
+            if (TimeProvider.System.GetElapsedTime(began) > limit) return false;
             await Task.Delay(Pause);
         }
+        return true;
     }
 }
