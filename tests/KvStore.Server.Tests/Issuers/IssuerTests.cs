@@ -186,7 +186,7 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
     {
         var url = $"http://{cluster.Users.Homes[0].OtherSpareAddress}";
         var issuer = new TestIssuer("https://tenant.test/v2.0/", Clock);
-        var (keys, changesDuringFetch) = (issuer.KeySet, false);
+        var (keys, changesDuringFetch, addedRules) = (issuer.KeySet, false, 0);
         using var provider = new HttpListener { Prefixes = { $"{url}/" } };
         provider.Start();
         _ = ServeAsync();
@@ -220,7 +220,7 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
             while (provider.IsListening && await provider.GetContextAsync() is var call)
             {
                 if (changesDuringFetch && call.Request.RawUrl == "/keys")
-                    await Issuers.GrantAsync("elsewhere", RuleOf("elsewhere", "ann"));
+                    await Issuers.GrantAsync("elsewhere", RuleOf("elsewhere", $"user-{++addedRules}"));
                 var body = call.Request.RawUrl != "/document?p=policy" ? keys
                     : $$"""{"issuer": "{{issuer.Url}}", "jwks_uri": "{{url}}/keys"}""";
                 call.Response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
