@@ -118,6 +118,7 @@ internal sealed class ClientApi : IDisposable
     public void MapTo(WebApplication web, MetricReader metrics)
     {
         var authenticator = new EarlyAuthenticator(_access.Gate, _access.Callers, _etcd.Callers);
+        web.Use(ReusedHttp2Streams.Repair);
         web.Use(HttpExchange.Attach(_budget, authenticator, RequestLimits.MessageBytesMax(_options)));
         // The HTTP API matches its own routes, so its requests skip the web server's routing.
         web.Use(new HttpApi(_options, Pipeline, _http).Intercept);
