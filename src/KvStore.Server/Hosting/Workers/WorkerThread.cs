@@ -123,7 +123,8 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
     {
         Run();
         if (Interlocked.CompareExchange(ref _state, Idle, Running) == Running) return false;
-        Volatile.Write(ref _state, Wanted);
+        // A full fence is required, because setting the gate afterwards only reads it if it is already open.
+        Interlocked.Exchange(ref _state, Wanted);
         return true;
     }
 
