@@ -23,7 +23,7 @@ END
 cat >bin/dotnet <<'END'
 #!/bin/sh
 case $2 in
-  *Failing*) echo "the reason"; echo "Failed: 2, Passed: 1, Skipped: 0"; exit 1 ;;
+  *Failing*) echo "  Failed A_test"; echo "the reason"; seq 20; echo "Failed: 2, Passed: 1, Skipped: 0"; exit 1 ;;
   *Crashing*) echo "Failed: 0, Passed: 1, Skipped: 0"; kill -9 $$ ;;
   *Empty*) ;;
   *) echo "Passed!  - Failed:     0, Passed:    10, Skipped:     1" ;;
@@ -50,6 +50,7 @@ printed() { local line; for line in "$@"; do grep -qx "$line" out || fail "this 
 
 KV_OPEN_FILES=500 run 1 "29 passed, 10 failed" --all
 printed "the reason" "the logs" "skipped a check" "total: .* 3 skipped" "= mode ,yes,,false" "= INT 130" "= PIPE 141" "= 500 files"
+printed "KvStore.Failing.Tests| the reason" "wrong-same| the logs"
 same "$(grep -v ^quick events | grep -v ^programs | xargs)" "build KvStore.sln true other-programs planted yes alone"
 run 1 "24 passed, 4 failed"
 printed "= mode solution,,,false"

@@ -7,9 +7,11 @@ namespace KvStore.TestRunner;
 /// <summary>Prints the result of each part as soon as it ends, with the whole log if it failed.</summary>
 internal sealed class Report
 {
+    private const int CauseLinesMax = 12, CauseLineLengthMax = 300;
+
     private readonly bool _forbidsSkipping = Environment.GetEnvironmentVariable("KVSTORE_REQUIRE_INTEROP") == "1";
     private readonly Stopwatch _clock = Stopwatch.StartNew();
-    private readonly List<(string Name, Counts Counts)> _results = [];
+    private readonly List<(string Name, Counts Counts, string[] Details)> _results = [];
 
     private int Seconds => (int)_clock.Elapsed.TotalSeconds;
 
@@ -51,12 +53,21 @@ internal sealed class Report
     {
         var passed = _results.Sum(result => result.Counts.Passed);
         var failed = _results.Sum(result => result.Counts.Failed);
-        var failedParts = _results.Where(result => result.Counts.Failed > 0).Select(result => result.Name);
-        if (failed > 0) Console.WriteLine($"failed parts: {string.Join(' ', failedParts)}");
+        var failedParts = _results.Where(result => result.Counts.Failed > 0).ToList();
+        // The causes are repeated, because a CI service may keep only the end of the output.
+        foreach (var (name, _, details) in failedParts)
+            foreach (var line in CauseIn(details))
+                Console.WriteLine($"{name}| {line[..Math.Min(line.Length, CauseLineLengthMax)]}");
+        if (failed > 0) Console.WriteLine($"failed parts: {string.Join(' ', failedParts.Select(part => part.Name))}");
         Console.WriteLine($"total: {Seconds} s, {_results.Sum(result => result.Counts.Skipped)} skipped");
         Console.WriteLine($"{passed} passed, {failed} failed");
         return failed == 0 && passed > 0 ? 0 : 1;
     }
+
+    /// <summary>Returns the message of the first failed xunit test, or otherwise the end of the log.</summary>
+    private static IEnumerable<string> CauseIn(string[] log) =>
+        Array.FindIndex(log, line => line.StartsWith("  Failed ", StringComparison.Ordinal)) is >= 0 and var first
+            ? log.Skip(first).Take(CauseLinesMax) : log.TakeLast(CauseLinesMax);
 
     private static IEnumerable<string> Lines(Outcome outcome, string pattern) =>
         outcome.Log.Where(line => Regex.IsMatch(line, pattern));
@@ -65,7 +76,7 @@ internal sealed class Report
     {
         lock (_results)
         {
-            _results.Add((outcome.Name, counts));
+            _results.Add((outcome.Name, counts, [.. details]));
             Console.WriteLine($"{outcome.Name}: {status} in {outcome.Seconds} s, after {Seconds} s of the run");
             foreach (var line in details) Console.WriteLine(line);
         }
