@@ -179,7 +179,7 @@ internal static class RecoverCommand
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
 
         // Requests the takeover, and retries if the node rejects it. The node rejects it while its meta group replica
-        // is catching up, or while it is creating an empty replica.
+        // is catching up or has no leader, and while it is creating an empty replica.
         async Task RequestAsync()
         {
             var began = TimeProvider.System.GetTimestamp();

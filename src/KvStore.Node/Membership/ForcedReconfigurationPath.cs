@@ -21,7 +21,12 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
         IReadOnlyCollection<string> abandoned, MonotonicTime now)
     {
         var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(recovery);
-        var startsAgain = map is not null && LostGroupRecovery.CanRestart(map, group, recovery, abandoned);
+        var startsAgain = (map ?? replicas.View.Map) is { } known
+            && LostGroupRecovery.CanRestart(known, group, recovery, abandoned);
+        if (startsAgain && map is null)
+            throw new NodeException(NodeErrorCode.Unavailable,
+                "the group has no voter left, and cannot start again until the meta group has a leader; try again, or "
+                + "recover the meta group first if it has lost its quorum");
         if (startsAgain
             && await LostGroupRecovery.AddLearnerAsync(self, writes, map!, group, recovery, now + MapChangeTimeout)
                 is var learner

@@ -90,6 +90,24 @@ public sealed class LostGroupRecoveryTests : IDisposable
     }
 
     [Fact]
+    public void A_restart_can_be_retried_after_an_election_of_the_meta_group()
+    {
+        var (_, mark) = LoseGroup();
+        var survivor = World.WaitForLeaderOf(GroupId.Meta);
+        var stopped = World.Up.Except([survivor]).ToList();
+        foreach (var node in stopped) node.Crash();
+        World.RunFor(TimeSpan.FromSeconds(3));
+
+        var refusal = Assert.Throws<NodeException>(() => World.Run(survivor.Node.TakeOverAsync(_group, mark)));
+
+        Assert.Equal(NodeErrorCode.Unavailable, refusal.Error.Code);
+        Assert.Contains("until the meta group has a leader", refusal.Message, StringComparison.Ordinal);
+        foreach (var node in stopped) node.Start();
+        World.RunFor(TimeSpan.FromSeconds(3));
+        Abandon(survivor, mark);
+    }
+
+    [Fact]
     public void A_group_with_ranges_does_not_start_again_empty()
     {
         Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("d", target: _group)));
