@@ -26,6 +26,11 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
 
     private readonly BalancingTasks _balancing = new(replica, services, followers, balancer);
     private readonly LeaseOwnershipCheck _leaseOwners = new(calls);
+    /// <summary>
+    /// The meta group's replicas that this leader has seen, except lost ones. A node cannot answer heartbeats while its
+    /// replica is reseeded, so the old replica's last response must still count.
+    /// </summary>
+    private readonly HashSet<ReplicaDescriptor> _seenMembers = [];
     private MonotonicTime _next;
     private ulong _proposedAt;
 
@@ -34,8 +39,10 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
         _balancing.Run(raft, now);
         if (replica.Group != GroupId.Meta || now < _next || raft.Role != RaftRole.Leader) return;
         _next = now + Interval;
-        if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)
-            || map.Revision == _proposedAt
+        if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return;
+        _seenMembers.UnionWith(map.Find(GroupId.Meta)!.Replicas);
+        _seenMembers.RemoveWhere(map.IsLost);
+        if (map.Revision == _proposedAt
             // Wait for one election timeout after becoming the leader, because until then every node appears to be
             // alive.
             || followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
@@ -113,11 +120,12 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
     }
 
     /// <summary>
-    /// Returns how long a node has been unresponsive. Every node has a replica of the meta group, so that group's
-    /// heartbeat responses show whether the node is alive.
+    /// Returns how long a node has been unresponsive. Every node has a replica of the meta group, except while it
+    /// joins or is reseeded, so that group's heartbeat responses show whether the node is alive.
     /// </summary>
     private TimeSpan SilenceOf(ClusterMap map, NodeId node, MonotonicTime now) =>
         node == services.Options.Id ? TimeSpan.Zero
-            : map.Find(GroupId.Meta)!.Replicas.Where(member => member.Node == node && !map.IsLost(member))
+            : map.Find(GroupId.Meta)!.Replicas.Concat(_seenMembers)
+                .Where(member => member.Node == node && !map.IsLost(member))
                 .Select(member => followers.SilenceOf(member.Id, now)).DefaultIfEmpty(TimeSpan.MaxValue).Min();
 }

@@ -19,6 +19,22 @@ public class ReseedTests
     }
 
     [Fact]
+    public void A_reseed_of_the_meta_group_cancels_no_other_move_to_its_node()
+    {
+        using var cluster = Started(nodes: 3);
+        var node = cluster.Nodes.Last(each => each != cluster.LeaderOf(GroupId.Meta));
+        cluster.RunFor(cluster.OptionsOf(node.Id).MoveBackAfter);
+        Reseed(cluster, GroupId.Meta, node);
+        var old = Reseed(cluster, Group, node);
+        var added = cluster.Map.LastReplica;
+
+        node.Freeze(TimeSpan.FromSeconds(2));
+        WaitUntilWhole(cluster, without: old);
+
+        Assert.True(Holds(node, added));
+    }
+
+    [Fact]
     public void A_reseed_that_is_taken_back_leaves_no_voter_without_data()
     {
         using var cluster = Started(nodes: 3);
