@@ -149,5 +149,10 @@ internal sealed class SourceHistory(EtcdSource source)
         {
             return (null, e.Status.DebugException?.GetBaseException().Message ?? e.Status.Detail);
         }
+        catch (IOException e)
+        {
+            // gRPC does not translate a connection failure that happens during the write.
+            return (null, e.GetBaseException().Message);
+        }
     }
 }

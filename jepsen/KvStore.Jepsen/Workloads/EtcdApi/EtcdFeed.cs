@@ -75,7 +75,7 @@ internal sealed class EtcdFeed(long start)
         using var call = etcd.Watches.Watch(deadline: DateTime.UtcNow + duration);
         try
         {
-            await call.RequestStream.WriteAsync(new WatchRequest
+            await SendAsync(call.RequestStream, new WatchRequest
             {
                 CreateRequest = new WatchCreateRequest
                 {
@@ -92,7 +92,7 @@ internal sealed class EtcdFeed(long start)
                     events.Add(new JsonArray(change.Kv.ModRevision, change.Kv.Key.ToStringUtf8(),
                         change.Type == Event.Types.EventType.Delete ? null : change.Kv.Value.ToStringUtf8()));
                 if (goal is null && response.Events.Count > 0 && events.Count % 3 == 0)
-                    await call.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new() });
+                    await SendAsync(call.RequestStream, new WatchRequest { ProgressRequest = new() });
             }
         }
         catch (RpcException) when (isCreated && goal is null)
@@ -105,6 +105,19 @@ internal sealed class EtcdFeed(long start)
 
         JsonObject Segment() =>
             new() { ["watch"] = cursor.Watch, ["from"] = from, ["through"] = cursor.Revision, ["events"] = events };
+    }
+
+    /// <summary>Sends a request. gRPC does not translate a connection failure that happens during the write.</summary>
+    internal static async Task SendAsync<T>(IAsyncStreamWriter<T> requests, T request)
+    {
+        try
+        {
+            await requests.WriteAsync(request);
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, e.Message, e));
+        }
     }
 
     /// <summary>
