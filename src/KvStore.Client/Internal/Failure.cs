@@ -33,6 +33,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// Whether all endpoints lead to another cluster, and no node of the client's own cluster answers.
     /// </summary>
     public bool IsClusterReplaced { get; init; }
+
+    /// <summary>Whether one of the nodes that were asked for the cluster map may still answer.</summary>
+    public bool HasSlowNode { get; init; }
     /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
     public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>

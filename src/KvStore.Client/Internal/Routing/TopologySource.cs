@@ -325,8 +325,10 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         var candidates = Candidates(ref _refreshRotation);
         foreach (var addresses in candidates.Chunk(AskedAtOnce))
         {
+            var hadSlowNode = failure is { HasSlowNode: true };
             failure = await AskAsync(addresses).ConfigureAwait(false);
             if (failure is null) break;
+            if (hadSlowNode) failure = failure with { HasSlowNode = true };
         }
         if (await FollowSuccessorAsync(hasAnswered: failure is null).ConfigureAwait(false)) failure = null;
         if (failure is not null && seeds.All(seed => connections.To(seed).Reachability.IsOtherCluster))
@@ -366,6 +368,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return (failures.Find(f => !f.IsFinal) ?? failures[0]) with
         {
             Message = string.Join("; ", failures.Select(f => f.Message).Order(StringComparer.Ordinal)),
+            HasSlowNode = failures.Exists(f => f.Code == ErrorCode.DeadlineExceeded),
         };
     }
 
