@@ -52,10 +52,18 @@ public sealed class UserCluster : IAsyncLifetime
                 HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 2000,
                 ElectionTimeoutMaxMilliseconds = 2500,
             }, i == 0 ? TlsMode.Required : second);
-        Servers = await Task.WhenAll(
-            Homes.Select(home => SingleNode.StartAsync(home.Options, FileSystems.ForThisPlatform(), Log, WallClock)));
+        Servers = await Task.WhenAll(Homes.Select(StartServerAsync));
         Root = Connect(Authority.MakeClient("root"));
         await Root.Cluster.UpgradeAsync();
+    }
+
+    /// <summary>Restarts a node, and waits until it knows the users again.</summary>
+    public async Task RestartAsync(int node)
+    {
+        var revision = Servers[node].Node!.Users.Last.State.Revision;
+        await Servers[node].DisposeAsync();
+        Servers[node] = await StartServerAsync(Homes[node]);
+        await Patiently.UntilAsync(() => Servers[node].Node!.Users.Last.State.Revision >= revision, "users are known");
     }
 
     /// <summary>Adds a user with a role of the same name.</summary>
@@ -119,6 +127,9 @@ public sealed class UserCluster : IAsyncLifetime
 
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddTicks(Interlocked.Read(ref _ticks));
     }
+
+    private Task<KvStoreServer> StartServerAsync(SingleNode home) =>
+        SingleNode.StartAsync(home.Options, FileSystems.ForThisPlatform(), Log, WallClock);
 
     private T Opened<T>(T opened) where T : IDisposable
     {

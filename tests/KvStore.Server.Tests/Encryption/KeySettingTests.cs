@@ -6,6 +6,7 @@ namespace KvStore.Server.Tests.Encryption;
 
 public sealed class KeySettingTests : IAsyncLifetime
 {
+    private const string ChangingKey = "head -c 32 /dev/urandom | base64";
     private static readonly byte[] OldKey = new byte[32], NewKey = [.. Enumerable.Repeat((byte)1, 32)];
 
     private readonly SingleNode _node = new();
@@ -46,12 +47,27 @@ public sealed class KeySettingTests : IAsyncLifetime
         }
     }
 
+    [UnixFact("sh and /dev/urandom")]
+    public async Task A_rotation_to_a_changing_key_is_refused_before_any_file_is_changed()
+    {
+        _node.Options = _node.Options with { EncryptionKeyCommand = Printing(OldKey) };
+        await _node.InitializeAsync();
+        await _node.StopAsync();
+        var files = DescribeFiles();
+
+        Assert.Contains("printed a different key", await RefusalAsync(_node.Options with
+        {
+            EncryptionKeyCommand = ChangingKey, EncryptionPreviousKeyCommand = Printing(OldKey),
+        }));
+        Assert.Equal(files, DescribeFiles());
+    }
+
     [UnixTheory("sh and /dev/zero")]
     [InlineData("/dev/zero", "", "EncryptionKeyFile /dev/zero does not contain a valid key")]
     [InlineData("/no/such/key", "", "EncryptionKeyFile /no/such/key cannot be read")]
     [InlineData("", "echo c2hvcnQ=", "the output of EncryptionKeyCommand does not contain a valid key")]
     [InlineData("", "echo sealed >&2; exit 3", "EncryptionKeyCommand exited with code 3: sealed")]
-    [InlineData("", "head -c 32 /dev/urandom | base64", "EncryptionKeyCommand printed a different key")]
+    [InlineData("", ChangingKey, "EncryptionKeyCommand printed a different key")]
     public async Task An_unusable_key_stops_the_start_before_any_file_is_created(string file, string command,
         string message)
     {
