@@ -27,6 +27,8 @@ _COMMANDS = {
     "asyncio": [sys.executable, "-m", "python_driver", "asyncio"],
 }
 FLAVOURS = list(_COMMANDS)
+# Drivers start on other threads, where a copy can fail because pytest removes a variable after each test.
+_ENVIRONMENT = dict(os.environ)
 
 
 @dataclass
@@ -53,7 +55,7 @@ class Driver:
     def __init__(self, flavour: str, python_sdk: Path | None = None) -> None:
         self.flavour = flavour
         self.python_sdk = python_sdk
-        environment = os.environ | ({"PYTHONPATH": str(python_sdk)} if python_sdk else {})
+        environment = _ENVIRONMENT | ({"PYTHONPATH": str(python_sdk)} if python_sdk else {})
         # Only the scenarios decide which certificate authority a client trusts.
         environment.pop("NODE_EXTRA_CA_CERTS", None)
         pipe = subprocess.PIPE
