@@ -48,11 +48,12 @@ internal sealed record Part(string Name, PartKind Kind, string[] Command)
     {
         var kind = group switch
         {
-            "planted" or "upgrade" => PartKind.LateFaultRun,
-            "alone" => PartKind.LoneFaultRun,
+            "planted" => PartKind.LateFaultRun,
+            // Beside other parts, the previous release needs most of the allowed recovery time just to start.
+            "alone" or "upgrade" => PartKind.LoneFaultRun,
             _ => PartKind.FaultRun,
         };
         string[] command = ["tools/jepsen", "suite", group];
-        return new($"faults-{group}", kind, kind == PartKind.LoneFaultRun ? command : [.. OnBusyMachine, .. command]);
+        return new($"faults-{group}", kind, group == "alone" ? command : [.. OnBusyMachine, .. command]);
     }
 }

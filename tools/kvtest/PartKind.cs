@@ -13,8 +13,8 @@ internal enum PartKind
     VirtualTimeScript,
     /// <summary>It runs for a fixed time.</summary>
     FaultRun,
-    /// <summary>It needs the build of the previous release, or the build with planted bugs.</summary>
+    /// <summary>It needs the build with planted bugs.</summary>
     LateFaultRun,
-    /// <summary>It has the time limits of an idle machine.</summary>
+    /// <summary>It runs last, with nothing beside it.</summary>
     LoneFaultRun,
 }

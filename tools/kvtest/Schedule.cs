@@ -20,7 +20,7 @@ internal sealed class Schedule(Selection selection, ILookup<PartKind, Part> part
         if (!await BuildAsync("build", niceness: 5, $"build_for_tests {selection.Solution} {analyzers}")) return;
         Environment.SetEnvironmentVariable("RunAnalyzers", "false");
 
-        var programs = SharedByLanes.Any(parts.Contains)
+        var programs = SharedByLanes.Append(PartKind.LoneFaultRun).Any(parts.Contains)
             ? BuildAsync("programs", niceness: 10, "build_product")
             : Task.FromResult(true);
         await Task.WhenAll(programs, RunPartsAsync(programs));
