@@ -18,8 +18,9 @@ namespace KvStore.Server.Routes;
 /// <see cref="PeerCalls"/> does. <see cref="FrameCallServer"/> is the other side of the frames.
 /// </summary>
 /// <param name="isLost">Returns whether the peer is unresponsive, or has been replaced as the leader.</param>
+/// <param name="requestBytesMax">The size limit of the gRPC messages that nodes receive.</param>
 internal sealed class Peer(NodeId id, ChannelBase channel, Forwarder forwarder, Func<bool> isLost, TimeProvider timers,
-    ForwardedCallCounts counts)
+    ForwardedCallCounts counts, int requestBytesMax)
 {
     /// <summary>
     /// A message in a frame is smaller than this. It therefore needs no reservation, and a Raft message waits for
@@ -65,6 +66,10 @@ internal sealed class Peer(NodeId id, ChannelBase channel, Forwarder forwarder, 
         where TRequest : class
         where TResponse : class
     {
+        // A request that was translated from JSON can exceed the limit. The peer's gRPC server would refuse it as if
+        // it were overloaded, and clients would retry.
+        if (((IMessage)call.Request!).CalculateSize() is var bytes && bytes > requestBytesMax)
+            throw NodeException.Invalid($"the request is {bytes} bytes long; the limit is {requestBytesMax}");
         var options = ForwardedHeaders.OptionsOf(call.Context, headers);
         if (call.Responses is not { } responses)
             return await Connect().AsyncUnaryCall(wire, null, options, call.Request!).ConfigureAwait(false);

@@ -45,6 +45,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
     public IPAddress? Source { get; init; }
 
+    /// <summary>A larger request is refused instead of being forwarded.</summary>
+    public int RequestBytesMax { get; init; } = int.MaxValue;
+
     public ForwardedCallCounts Counts { get; } = new();
 
     /// <summary>Replaces the gRPC channels to other nodes in a simulation.</summary>
@@ -171,7 +174,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             return null;
         var channel = Channels?.Invoke(id) ?? _channels.GetOrAdd((id, address, tls is not null && takesTls(id)),
             static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this);
-        return new Peer(id, channel, node.Forwarder, node.Forwarder.DetectLossOf(id, asLeaderOf), Timers, Counts);
+        return new Peer(id, channel, node.Forwarder, node.Forwarder.DetectLossOf(id, asLeaderOf), Timers, Counts,
+            RequestBytesMax);
     }
 
     /// <summary>

@@ -9,6 +9,7 @@ using KvStore.Server.Hosting;
 using KvStore.Server.Metrics;
 using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
+using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using KvStore.Server.WebConsole;
@@ -51,8 +52,10 @@ internal sealed class ApiStage : IAsyncDisposable
             var queues = _opened.Add(new QueueMetrics(node, time, environment.Logger));
             _metrics.DescribeQueues(queues);
             queues.Start();
-            var router =
-                _opened.Add(new Router(node, time, ports.Tls, transport.TakesTls) { Source = ports.Relay?.Source });
+            var router = _opened.Add(new Router(node, time, ports.Tls, transport.TakesTls)
+            {
+                Source = ports.Relay?.Source, RequestBytesMax = RequestLimits.MessageBytesMax(options),
+            });
             _metrics.DescribeForwarding(router.Counts);
             if (ports.Tls is { } tls) tls.Revoked.Changed += router.CloseRevokedChannels;
             var ranges = new RangeResolver(node);

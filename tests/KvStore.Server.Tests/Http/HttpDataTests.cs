@@ -32,6 +32,19 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
     }
 
     [Fact]
+    public async Task A_follower_refuses_an_oversized_transaction_as_the_leader_does()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("oversized");
+        var puts = "abcd".Select(key => $$$"""{"put":{"key":"{{{key}}}","value":"{{{new string('x', 1 << 20)}}}"}}""");
+        foreach (var api in (ApiClient[])[one, two])
+        {
+            var refused = await api.PostAsync("transactions", $$"""{"then":[{{string.Join(',', puts)}}]}""");
+            Assert.Contains("the limit is 4194304", refused.Expect(400).Text, StringComparison.Ordinal);
+            Assert.NotEqual(true, (bool?)refused.Json["outcomeUnknown"]);
+        }
+    }
+
+    [Fact]
     public async Task A_large_result_of_a_forwarded_write_is_fetched_without_repeating_the_write()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("fetched");
