@@ -240,9 +240,10 @@ build_for_tests() {
   touch -c "$jepsen_dll" "$simulation_dll"
 }
 
-# build_other_programs: builds the previous release and the programs with planted bugs, for all scripts of tools/test.
-build_other_programs() {
-  ! has_commit "$previous_release" || build_release "$previous_release"
+build_previous_release() { ! has_commit "$previous_release" || build_release "$previous_release"; }
+
+# build_planted_programs: builds the programs with planted bugs for all scripts of tools/test.
+build_planted_programs() {
   build_planted "$planted_metamorphic" tests/KvStore.Metamorphic || return
   # That project references the simulator and the server, so they have been built with it.
   touch "$planted_simulation" "$planted_server"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # The Helm chart without a container engine. Kubernetes' API server, controllers and scheduler run in a network
 # namespace with no route out, and tests/KvStore.Chart plays the kubelet while it follows docs/operating/kubernetes.md.
-# usage: tests/scripts/chart.sh [--full | --cert-manager | --failover | --install]
+# usage: tests/scripts/chart.sh [--full | --cert-manager | --failover | --lint | --install]
 #   --full          also a reused ordinal, a failed upgrade, renewal, a reinstallation and the loss of all volumes
 #   --cert-manager  instead an installation and a CA rotation with a fake cert-manager
 #   --failover      instead a failover to a standby in a second Kubernetes cluster, which has another token issuer
+#   --lint          only run helm lint
 #   --install       only install Kubernetes and Helm from conda-forge
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -18,7 +19,7 @@ test_dll=$root/tests/KvStore.Chart/bin/$configuration/net10.0/KvStore.Chart.dll
 PATH=$PATH:/usr/sbin:/sbin:$root/artifacts/monitoring/bin
 skip() { echo "skipped chart: $*"; exit 0; }
 
-case "$*" in "" | --full | --cert-manager | --failover | --install) ;; *) sed -n '4,8s/^# //p' "$0" >&2; exit 2 ;; esac
+case "$*" in "" | --full | --cert-manager | --failover | --lint | --install) ;; *) sed -n '4,9s/^# //p' "$0" >&2; exit 2 ;; esac
 if ! "$kubernetes" --installed || [ ! -x "$helm_home/bin/helm" ]; then
   command -v micromamba >/dev/null || skip "Kubernetes and Helm are installed from conda-forge with micromamba, which is not on the PATH"
   if [ "$*" != --install ]; then
@@ -29,6 +30,7 @@ if ! "$kubernetes" --installed || [ ! -x "$helm_home/bin/helm" ]; then
   [ -x "$helm_home/bin/helm" ] || micromamba create -y -q -p "$helm_home" -c conda-forge "kubernetes-helm=$helm_version"
 fi
 [ "$*" != --install ] || exit 0
+[ "$*" != --lint ] || exec "$helm_home/bin/helm" lint --strict "$root/config/helm/kvstore"
 
 if [ -z "${KVSTORE_IN_CHART_TEST:-}" ]; then
   for program in ip unshare nsenter chroot openssl; do command -v $program >/dev/null || skip "$program is missing"; done

@@ -13,12 +13,13 @@ PATH=$directory/bin:$PATH
 diagnose() { sed 's/^/  /' out err; }
 
 mkdir -p bin tools jepsen tests/scripts tests/KvStore.{Raft,Server,Failing,Crashing,Empty}.Tests
-printf '%s pass run\n' '#' alone quick quick +quick planted >jepsen/suite.txt
+printf '%s pass run\n' '#' upgrade alone quick quick +quick planted >jepsen/suite.txt
 cat >tools/lib.sh <<'END'
 step() { echo "$KV_PART $*" >>events; [ "$KV_PART" != "$BROKEN" ]; }
 build_for_tests() { step "$@"; }
 build_product() { step; }
-build_other_programs() { step; }
+build_previous_release() { step; }
+build_planted_programs() { step; }
 END
 cat >bin/dotnet <<'END'
 #!/bin/sh
@@ -33,6 +34,7 @@ printf '#!/bin/sh\necho "$2 $KV_BUSY_MACHINE" >>events\n' >tools/jepsen
 chmod +x bin/dotnet tools/jepsen
 fake() { printf '. %q\n%s\n' "$root/tests/scripts/support/assertions.sh" "$2" >"tests/scripts/$1.sh"; }
 fake planted-bugs true
+fake releases true
 fake three-nodes 'echo "= mode $KV_PROGRAMS,$KV_NATIVE,$KV_TEST_SIZE,$RunAnalyzers"'
 fake skipping 'echo "skipped a check"'
 fake crashing 'kill -9 $$'
@@ -51,7 +53,13 @@ printed() { local line; for line in "$@"; do grep -qx "$line" out || fail "this 
 KV_OPEN_FILES=500 run 1 "29 passed, 10 failed" --all
 printed "the reason" "the logs" "skipped a check" "total: .* 3 skipped" "= mode ,yes,,false" "= INT 130" "= PIPE 141" "= 500 files"
 printed "KvStore.Failing.Tests| the reason" "wrong-same| the logs"
-same "$(grep -v ^quick events | grep -v ^programs | xargs)" "build KvStore.sln true other-programs planted yes alone"
+printed "These long parts run only with --full or by name: planted-bugs faults-planted"
+order() { grep -vE '^(quick|programs)' events | xargs; }
+same "$(order)" "build KvStore.sln true previous-release upgrade yes alone"
+run 1 "31 passed, 10 failed" --full
+same "$(order)" "build KvStore.sln true previous-release planted-programs planted yes upgrade yes alone"
+KV_TEST_SIZE=full run 1 "31 passed, 10 failed" --all
+run 0 "2 passed, 0 failed" --all planted
 run 1 "24 passed, 4 failed"
 printed "= mode solution,,,false"
 same "$(xargs <events)" "build tests/Tests.slnf false programs quick yes"

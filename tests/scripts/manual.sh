@@ -60,7 +60,7 @@ elsewhere() {
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
     *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted run these.
-    "tools/jepsen suite"*) ;;                                  # tools/test --all runs this.
+    "tools/jepsen suite"*) ;;                                  # tools/test --full runs this.
     *) return 1 ;;
   esac
 }

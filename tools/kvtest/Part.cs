@@ -7,6 +7,10 @@ internal sealed record Part(string Name, PartKind Kind, string[] Command)
 
     public bool IsProject => Kind is PartKind.RealTimeProject or PartKind.WaitingProject or PartKind.VirtualTimeProject;
 
+    /// <summary>Whether the part runs only with --full or by name, so that CI stays within its time limit.</summary>
+    public bool IsLong => Name is "alerts" or "chart" or "etcd" or "examples" or "packages" or "platforms"
+        or "planted-bugs" or "faults-planted" or "faults-limits";
+
     /// <summary>Finds the parts of the checkout in the working directory.</summary>
     public static IEnumerable<Part> FindAll()
     {

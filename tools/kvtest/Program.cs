@@ -12,6 +12,10 @@ if (parts.Count == 0)
     return 2;
 }
 
+if (selection is { Mode: Mode.All, Words: [] })
+    Console.WriteLine("These long parts run only with --full or by name: "
+        + string.Join(' ', Part.FindAll().Where(part => part.IsLong).Select(part => part.Name)));
+
 selection.SetEnvironment();
 using var launcher = new Launcher();
 var report = new Report();

@@ -63,8 +63,10 @@ internal sealed class Schedule(Selection selection, ILookup<PartKind, Part> part
     private async Task BuildOtherProgramsAsync()
     {
         // The scripts that need these programs repeat a failed build, so the run continues after a failure.
-        if (parts[PartKind.VirtualTimeScript].Any(part => part.Name == "planted-bugs"))
-            await BuildAsync("other-programs", niceness: 15, "build_other_programs");
+        if (Runs("releases")) await BuildAsync("previous-release", niceness: 15, "build_previous_release");
+        if (Runs("planted-bugs")) await BuildAsync("planted-programs", niceness: 15, "build_planted_programs");
+
+        bool Runs(string name) => parts.SelectMany(kind => kind).Any(part => part.Name == name);
     }
 
     private async Task RunEachAsync(PartKind kind, int niceness)

@@ -12,18 +12,20 @@ internal sealed record Selection(Mode Mode, string[] Words)
     /// <summary>Returns null if an option is unknown or misplaced.</summary>
     public static Selection? Parse(string[] arguments)
     {
+        var hasFullSize = Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
         Selection selection = arguments switch
         {
             [] => new(Mode.Quick, [".Tests", "three-nodes", "faults-quick"]),
-            ["--all", .. var words] => new(Mode.All, words),
+            ["--all", .. var words] => new(hasFullSize ? Mode.Full : Mode.All, words),
             ["--full", .. var words] => new(Mode.Full, words),
             _ => new(Mode.Named, arguments),
         };
         return selection.Words.Any(word => word.StartsWith('-')) ? null : selection;
     }
 
-    public bool Includes(Part part) =>
-        Words.Length == 0 || Words.Any(word => part.Name.Contains(word, StringComparison.Ordinal));
+    public bool Includes(Part part) => Words.Length == 0
+        ? Mode == Mode.Full || !part.IsLong
+        : Words.Any(word => part.Name.Contains(word, StringComparison.Ordinal));
 
     /// <summary>Sets the variables from which the builds, tests and scripts learn the mode.</summary>
     public void SetEnvironment()
