@@ -93,7 +93,7 @@ public sealed class GroupStateMachine
         ExpiredRecords = new ExpiredRecords(_ranges, _leases, Expiries, Parts, _entry);
         var shares = new ParticipantExecutor(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
-            new GroupTransactionExecutor(_ranges, shares, _entries), _entries, _entry);
+            new GroupTransactionExecutor(_ranges, shares, _entries, _entry), _entries, _entry);
         _prefetcher = new EntryPrefetcher(_ranges);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,

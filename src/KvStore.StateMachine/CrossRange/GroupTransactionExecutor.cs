@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -7,7 +8,8 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
-internal sealed class GroupTransactionExecutor(RangeTable ranges, ParticipantExecutor runner, EntryWriter entries)
+internal sealed class GroupTransactionExecutor(RangeTable ranges, ParticipantExecutor runner, EntryWriter entries,
+    EntryContext entry)
 {
     /// <summary>
     /// Executes the transaction. The caller has checked that no prepared part holds a conflicting key lock.
@@ -24,7 +26,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, ParticipantExe
         var keysVisited = runner.EvaluateConditions(shares, ref truths);
         var path = ConditionResults.PathOf(transaction, truths);
         var run = runner.Try(shares, path, holder: null);
-        var response = ResultMerger.Merge(plan, path, [run], keysVisited);
+        var response = ResultMerger.Merge(plan, path, [run], keysVisited, entry.ClusterVersion);
         entries.WriteAll(keyspace, run.IndexChanges, transaction.IndexRepair);
         if (!run.Writes) return response;
         runner.WriteUnprepared(shares, run.Path, KeyLocks.Of(keyspace, transaction), ranges.RaiseTimestamp(0));

@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
@@ -24,14 +25,17 @@ internal static class ResultMerger
     /// <exception cref="TransactionRefusedException">A group refused the transaction, or the results of all groups
     /// together exceed a limit.</exception>
     public static TransactionResponse Merge(TransactionPlan plan, TransactionPath path, IReadOnlyList<DryRun?> runs,
-        ulong keysVisited)
+        ulong keysVisited, uint clusterVersion)
     {
         CheckVisited(keysVisited);
+        // Apply stores and hashes the refusal again, so its keys must be truncated as earlier releases truncate them.
+        var keyBytesMax = ClusterFeature.WholeRefusedKeys.IsEnabledAt(clusterVersion)
+            ? int.MaxValue : RefusalArgument.ShownKeyBytes;
         // Report the earliest failure, because in a single range the first failing operation ends the transaction.
         if (runs.Select(run => run?.Refusal).Where(refusal => refusal is not null)
             .MinBy(refusal => refusal!.Position) is { } first)
             throw new TransactionRefusedException((CommandStatus)first.Status,
-                RefusalEncoding.Decode(first.Reason.ToByteArray()));
+                RefusalEncoding.Decode(first.Reason.ToByteArray(), keyBytesMax));
         CheckVisited(runs.Aggregate(keysVisited, (sum, run) => sum + (run?.KeysVisited ?? 0)));
         var shares = plan.Parts.Zip(runs).SelectMany(pair => pair.First.Ranges.Zip(pair.Second?.Responses ?? []))
             .ToList();

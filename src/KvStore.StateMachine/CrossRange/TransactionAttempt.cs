@@ -206,7 +206,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
         var keysVisited = _prepared.Aggregate(0UL, (sum, prepared) => sum + prepared!.KeysVisited);
         try
         {
-            command.Response = ResultMerger.Merge(plan, path, runs, keysVisited).ToByteString();
+            command.Response = ResultMerger.Merge(plan, path, runs, keysVisited, clusterVersion).ToByteString();
             command.Succeeded = path.Succeeded;
             command.Writes = runs.Exists(run => run is { Writes: true });
         }

@@ -8,6 +8,11 @@ namespace KvStore.StateMachine.Refusals;
 /// <summary>An argument of a refusal: a number, a name, a key or another refusal. It is never prose.</summary>
 internal readonly struct RefusalArgument
 {
+    /// <summary>
+    /// One byte more than a message shows of a key, so that the message can mark the key as truncated.
+    /// </summary>
+    public const int ShownKeyBytes = KeyText.ShownMax + 1;
+
     private RefusalArgument(object value) => Value = value;
 
     /// <summary>A <c>ulong</c>, a negative <c>long</c>, a string, the bytes of a key, or a refusal.</summary>
@@ -30,9 +35,9 @@ internal readonly struct RefusalArgument
     /// <summary>Converts a key that a caller needs in full.</summary>
     public static RefusalArgument WholeKey(ReadOnlySpan<byte> key) => new(key.ToArray());
 
-    /// <summary>
-    /// Converts a key. One byte more than a message shows is kept, so that the message can mark the key as truncated.
-    /// </summary>
-    public static implicit operator RefusalArgument(ReadOnlySpan<byte> key) =>
-        new(key[..Math.Min(key.Length, KeyText.ShownMax + 1)].ToArray());
+    public static RefusalArgument Key(ReadOnlySpan<byte> key, int bytesMax) =>
+        WholeKey(key[..Math.Min(key.Length, bytesMax)]);
+
+    /// <summary>Converts a key that only a message shows.</summary>
+    public static implicit operator RefusalArgument(ReadOnlySpan<byte> key) => Key(key, ShownKeyBytes);
 }

@@ -28,11 +28,12 @@ internal static class RefusalEncoding
         return bytes.ToArray();
     }
 
-    public static Refusal Decode(byte[] bytes)
+    /// <param name="keyBytesMax">The length at which each key among the arguments is truncated.</param>
+    public static Refusal Decode(byte[] bytes, int keyBytesMax = int.MaxValue)
     {
         if (bytes is not [CodeMarker, ..]) return new Refusal(RefusalCode.Text, Encoding.UTF8.GetString(bytes));
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1), Encoding.UTF8);
-        return Read(reader);
+        return Read(reader, keyBytesMax);
     }
 
     /// <summary>
@@ -75,7 +76,7 @@ internal static class RefusalEncoding
         }
     }
 
-    private static Refusal Read(BinaryReader reader)
+    private static Refusal Read(BinaryReader reader, int keyBytesMax)
     {
         var code = (RefusalCode)reader.Read7BitEncodedInt();
         var arguments = new RefusalArgument[reader.Read7BitEncodedInt()];
@@ -86,8 +87,8 @@ internal static class RefusalEncoding
                 Kind.Number => (ulong)reader.Read7BitEncodedInt64(),
                 Kind.NegativeNumber => reader.Read7BitEncodedInt64(),
                 Kind.Name => reader.ReadString(),
-                Kind.Key => new ReadOnlySpan<byte>(reader.ReadBytes(reader.Read7BitEncodedInt())),
-                Kind.Refusal => Read(reader),
+                Kind.Key => RefusalArgument.Key(reader.ReadBytes(reader.Read7BitEncodedInt()), keyBytesMax),
+                Kind.Refusal => Read(reader, keyBytesMax),
                 var other => throw new InvalidDataException($"a refusal has an argument of the unknown kind {other}"),
             };
         }

@@ -31,6 +31,18 @@ public sealed class IndexedWriteTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public void A_duplicate_of_a_long_value_is_refused_with_the_whole_value(bool isApart)
+    {
+        using var cluster = new IndexedCluster(seed: 1, isApart);
+        var email = new string('x', 64);
+        cluster.Send(PutWith("acct/1", User(email)));
+        var violation = ErrorOf(cluster.Send(PutWith("acct/2", User(email))));
+        Assert.Equal((NodeErrorReason.UniqueViolation, $"[\"{email}\"]"), (violation.Reason, violation.IndexValues));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public void Every_kind_of_write_keeps_the_entries_and_its_own_result(bool isApart)
     {
         using var cluster = new IndexedCluster(seed: 1, isApart);

@@ -4,7 +4,9 @@ using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
@@ -146,8 +148,23 @@ public sealed class TwoPhaseCommitTests : IDisposable
         var plan = TransactionPlan.Cut(Txn.Of(Txn.GetAll("a", "")), KeyspaceId.Default, _set.Ranges);
         var half = new DryRun { KeysVisited = TransactionLimits.KeysVisitedMax / 2 };
         var refused = Assert.Throws<TransactionRefusedException>(
-            () => ResultMerger.Merge(plan, new TransactionPath(true, []), [half, half], keysVisited: 1));
+            () => ResultMerger.Merge(plan, new TransactionPath(true, []), [half, half], 1, ClusterVersions.Newest));
         Assert.Contains("more than 1000000 keys", refused.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Replicas of release 0.7.0 hash the truncated key, so the others must do the same beside them.</summary>
+    [Theory]
+    [InlineData(7u, 65)]
+    [InlineData(8u, 100)]
+    public void A_merged_refusal_keeps_a_whole_key_only_from_version_8(uint version, int expectedBytes)
+    {
+        var plan = TransactionPlan.Cut(Txn.Of(Txn.GetAll("a", "")), KeyspaceId.Default, _set.Ranges);
+        var reason = new Refusal(RefusalCode.RecordNotJson, "email", RefusalArgument.WholeKey(new byte[100]));
+        var stored = ByteString.CopyFrom(RefusalEncoding.Encode(reason, version));
+        var run = new DryRun { Refusal = new() { Reason = stored } };
+        var refused = Assert.Throws<TransactionRefusedException>(
+            () => ResultMerger.Merge(plan, new TransactionPath(true, []), [run], keysVisited: 0, version));
+        Assert.Equal(expectedBytes, ((byte[])refused.Refusal.Arguments[1].Value).Length);
     }
 
     [Fact]
