@@ -26,7 +26,7 @@ public sealed class KvBackupStore : IDisposable
     private readonly IBackupStorage _storage;
     private readonly byte[]? _key;
     private readonly Notices _notices;
-    private readonly TimeProvider _time = TimeProvider.System;
+    private readonly TimeProvider _time = Ambient.Time;
 
     /// <summary>Opens a location without accessing it. The first backup creates a missing directory.</summary>
     /// <param name="location">

@@ -17,7 +17,7 @@ public sealed class KvStandby
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly TimeProvider _time = TimeProvider.System;
+    private readonly TimeProvider _time = Ambient.Time;
     private readonly Notices _notices;
     private readonly Site _site;
 

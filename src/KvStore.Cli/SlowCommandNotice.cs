@@ -7,7 +7,7 @@ internal static class SlowCommandNotice
 
     public static async Task<T> WithNoticeAsync<T>(Task<T> work, CliConsole console)
     {
-        if (await Task.WhenAny(work, Task.Delay(NoticeAfter)) != work && !console.ReportsProgress)
+        if (await Task.WhenAny(work, Ambient.Delay(NoticeAfter)) != work && !console.ReportsProgress)
             console.Error.WriteLine("kvctl: still working …");
         return await work;
     }

@@ -39,7 +39,7 @@ internal sealed class WaitLimit : IDisposable
         {
             await ((Task)working).WaitAsync(_over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!working.IsCompleted)
-                await Task.WhenAny(working, Task.Delay(Margin, CancellationToken.None));
+                await Task.WhenAny(working, Ambient.Delay(Margin, CancellationToken.None));
             return working.IsCompleted
                 ? await working : throw new OperationCanceledException(_over.Token);
         }

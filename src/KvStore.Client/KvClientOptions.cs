@@ -162,7 +162,7 @@ public sealed class KvClientOptions
     public string? SimulatedRegion { get; set; } = Environment.GetEnvironmentVariable(SimulatedRegions.Variable);
 
     /// <summary>The clock for deadlines and retry delays.</summary>
-    public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
+    public TimeProvider TimeProvider { get; set; } = Ambient.Time;
 
     /// <summary>Maps a node's URL to the URL that is dialled. Tests use it to make addresses unreachable.</summary>
     internal Func<string, string> DialAddress { get; set; } = static url => url;

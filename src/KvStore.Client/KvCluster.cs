@@ -359,7 +359,7 @@ public sealed class KvCluster : IKvCluster
     /// Nothing was changed.</exception>
     public Task ReplaceNodeAsync(ulong node, CancellationToken cancellationToken = default)
     {
-        var request = new ReplaceNodeRequest { NodeId = node, RequestId = (ulong)Random.Shared.NextInt64() };
+        var request = new ReplaceNodeRequest { NodeId = node, RequestId = (ulong)Ambient.Random.NextInt64() };
         return CallAsync("replace_node", $"replace node {node}",
             (members, options) => members.ReplaceNodeAsync(request, options), cancellationToken);
     }

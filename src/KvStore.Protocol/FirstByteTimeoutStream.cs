@@ -16,7 +16,7 @@ internal sealed class FirstByteTimeoutStream(Socket socket, TimeSpan limit) : Ne
     private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         using var timeLimit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeLimit.CancelAfter(limit);
+        timeLimit.ExpireAfter(limit);
         int count;
         try
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 
@@ -41,7 +40,7 @@ internal static class StaggeredDialer
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 if (next < endPoints.Length) pending.Add(AttemptAsync(endPoints[next++], source, decided.Token));
-                var delay = Task.Delay(next < endPoints.Length ? Delay : Timeout.InfiniteTimeSpan, decided.Token);
+                var delay = Ambient.Delay(next < endPoints.Length ? Delay : Timeout.InfiniteTimeSpan, decided.Token);
                 await Task.WhenAny([.. pending, delay]).ConfigureAwait(false);
                 if (pending.Find(attempt => attempt.IsCompleted) is not { } ended) continue;
                 pending.Remove(ended);
@@ -73,14 +72,14 @@ internal static class StaggeredDialer
         {
             for (var next = 0; next < endPoints.Length;)
             {
-                var started = Stopwatch.GetTimestamp();
+                var started = Ambient.Time.GetTimestamp();
                 var begun = Begin(endPoints[next++], configure, pending);
                 if (begun != SocketError.Success) error = begun;
                 var isLast = next == endPoints.Length;
                 if (begun != SocketError.Success && !isLast) continue;
                 while (pending.Count > 0)
                 {
-                    var left = (isLast ? timeout : Delay) - Stopwatch.GetElapsedTime(started);
+                    var left = (isLast ? timeout : Delay) - Ambient.Time.GetElapsedTime(started);
                     List<Socket> writable = [.. pending], failed = [.. pending];
                     Socket.Select(null, writable, failed, left > TimeSpan.Zero ? left : TimeSpan.Zero);
                     if (writable.Concat(failed).FirstOrDefault() is not { } ended) break;

@@ -67,7 +67,7 @@ internal sealed class ClientApi : IDisposable
             new BudgetedResponses(_budget),
             _etcd.WatchAuthentication,
             access.Calls,
-            new BulkCalls(new BulkThrottle(node.Admission, time, Task.Delay)),
+            new BulkCalls(new BulkThrottle(node.Admission, time, Ambient.Delay)),
             new ForwardingStage(node, router, _etcd.Relay));
 
         var limits = new RequestLimits(options, node);

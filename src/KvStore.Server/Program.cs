@@ -79,7 +79,7 @@ catch (Exception e) when (e is NodeStartException or ConfigurationException)
 }
 
 started.SetResult();
-using var look = new PeriodicTimer(TimeSpan.FromSeconds(2));
+using var look = new PeriodicTimer(TimeSpan.FromSeconds(2), Ambient.Time);
 var ended = Task.WhenAny(stop.Task, server.Ended);
 while (await Task.WhenAny(ended, look.WaitForNextTickAsync().AsTask()) != ended)
     if (settings.ReloadIfChanged(logger)) server.Change(settings.Options);

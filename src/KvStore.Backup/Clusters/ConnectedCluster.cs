@@ -47,7 +47,7 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
             var status =
                 await _client.Leases.TimeToLiveAsync(lease, cancellationToken: cancellationToken).ConfigureAwait(false);
             return new BackupLease(lease.ToString(), (long)status.TimeToLive.TotalMilliseconds,
-                (long)status.Remaining.TotalMilliseconds, DateTimeOffset.UtcNow);
+                (long)status.Remaining.TotalMilliseconds, Ambient.Time.GetUtcNow());
         }
         catch (KvLeaseNotFoundException)
         {

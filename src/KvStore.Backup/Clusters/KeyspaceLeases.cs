@@ -24,7 +24,7 @@ internal static class KeyspaceLeases
                 .ConfigureAwait(false);
             return new BackupLease(BackupLease.NameIn(keyspace, lease.ToString()),
                 (long)status.TimeToLive.TotalMilliseconds, (long)status.Remaining.TotalMilliseconds,
-                DateTimeOffset.UtcNow);
+                Ambient.Time.GetUtcNow());
         }
         catch (KvException e) when (e is KvLeaseNotFoundException or KvNotFoundException)
         {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Concurrency;
@@ -152,7 +151,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         for (var attempt = 1; ; attempt++)
         {
             var resumed = attempt == 1 ? backup.Manifest.Snapshot : null;
-            var id = resumed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1;
+            var id = resumed ?? Ambient.NewId() >> 1;
             await using var hold = await scope.Drops
                 .HoldAsync(keyspaces, id, HoldTimeToLive, time, notices.Warn, cancellationToken).ConfigureAwait(false);
             if (resumed is null)

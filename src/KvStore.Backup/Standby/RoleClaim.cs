@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using KvStore.Backup.Clusters;
 using KvStore.Client;
 using KvStore.Client.Standby;
@@ -114,5 +113,5 @@ internal sealed class RoleClaim
     /// <summary>The clock keeps fences rising even if a recovery from quorum loss has lost the newest role.</summary>
     private static ulong FenceAfter(KvClusterRole role, TimeProvider time) =>
         Math.Max(role.Fence, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << RandomBits)
-        + (ulong)RandomNumberGenerator.GetInt32(1, 1 << RandomBits);
+        + 1 + (Ambient.NewId() % ((1UL << RandomBits) - 1));
 }

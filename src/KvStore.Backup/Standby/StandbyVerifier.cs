@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
@@ -68,7 +67,7 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
 
         async Task<KvSnapshotHold> HoldAsync(Site site) =>
             await new KeyspaceDrops(site.Cluster, await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false))
-                .HoldAsync(scope.Keyspaces, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1,
+                .HoldAsync(scope.Keyspaces, Ambient.NewId() >> 1,
                     HoldTime, time, notices.Warn, cancellationToken).ConfigureAwait(false);
 
         Func<string, IAsyncEnumerable<KvEntry>> Scan(IBackupCluster cluster, IEnumerable<KvRangeRevision> ranges) =>

@@ -7,6 +7,6 @@ internal static class BackupStorage
     /// <exception cref="KvBackupException">An S3 setting is missing or invalid.</exception>
     public static IBackupStorage At(string location, Func<string, string?> environment, Action<string> warn) =>
         location.StartsWith(S3Settings.Scheme, StringComparison.Ordinal)
-            ? new S3Storage(new S3Bucket(S3Settings.Read(location, environment)), TimeProvider.System, warn)
+            ? new S3Storage(new S3Bucket(S3Settings.Read(location, environment)), Ambient.Time, warn)
             : new DirectoryStorage(location);
 }

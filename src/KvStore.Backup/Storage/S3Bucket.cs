@@ -256,7 +256,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeMax);
+        limit.ExpireAfter(timeMax);
         try
         {
             return await RetryAsync(call, limit.Token).ConfigureAwait(false);
@@ -329,7 +329,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
                     || e.ErrorCode is "SlowDown" or "ConditionalRequestConflict"))
             {
                 throttled++;
-                await Task.Delay(ThrottledPause, cancellationToken).ConfigureAwait(false);
+                await Ambient.Delay(ThrottledPause, cancellationToken).ConfigureAwait(false);
             }
         }
     }

@@ -27,7 +27,7 @@ internal sealed class S3Lock : IAsyncDisposable
     private readonly S3Versions _versions;
     private readonly string _folder;
     private readonly TimeProvider _time;
-    private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Guid.NewGuid():N}";
+    private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Ambient.NewGuid():N}";
     private readonly SemaphoreSlim _renewing = new(1);
     private readonly CancellationTokenSource _released = new();
     private Task _renewals = Task.CompletedTask;

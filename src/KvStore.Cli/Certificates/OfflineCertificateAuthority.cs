@@ -44,7 +44,7 @@ internal sealed partial class OfflineCertificateAuthority : IDisposable
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        var now = DateTimeOffset.UtcNow;
+        var now = Ambient.Time.GetUtcNow();
         var certificate = request.CreateSelfSigned(now - 2 * ClockDifference, now.AddDays(days));
         files.Write(certificate, key);
         return certificate;
@@ -123,7 +123,7 @@ internal sealed partial class OfflineCertificateAuthority : IDisposable
         foreach (var signer in _certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>())
             request.CertificateExtensions.Add(
                 X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(signer));
-        var now = DateTimeOffset.UtcNow;
+        var now = Ambient.Time.GetUtcNow();
         if (now >= _certificate.NotAfter)
             throw new CommandException(ExitCode.Error,
                 $"{_files.Certificate} expired on {_certificate.NotAfter:yyyy-MM-dd}; create a new CA");

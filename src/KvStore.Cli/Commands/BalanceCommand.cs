@@ -70,7 +70,7 @@ internal static class BalanceCommand
             var stage = (balance.State, balance.Recent.Count > 0 ? balance.Recent[^1].Id : 0);
             if (stage != reported) progress.WriteLine($"kvctl: {BalanceTables.Name(balance.State)}: {balance.Summary}");
             reported = stage;
-            await Task.Delay(PollInterval, cancellationToken);
+            await Ambient.Delay(PollInterval, cancellationToken);
         }
     }
 }

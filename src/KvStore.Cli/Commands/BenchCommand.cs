@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using KvStore.Cli.Output;
@@ -82,7 +81,7 @@ internal static class BenchCommand
         if (options.Load == Load.Get) await FillAsync(client, keys, options, cancellationToken);
         var latencies = new long[options.Operations];
         var next = -1;
-        var started = Stopwatch.GetTimestamp();
+        var started = Ambient.Time.GetTimestamp();
         try
         {
             await Task.WhenAll(Enumerable.Range(0, options.Callers).Select(_ => CallAsync()));
@@ -91,12 +90,12 @@ internal static class BenchCommand
         {
             // The benchmark was interrupted, so print the results of the calls that have finished. All of them
             // succeeded, because a failed call would have thrown its own exception instead of this cancellation.
-            var elapsed = Stopwatch.GetElapsedTime(started);
+            var elapsed = Ambient.Time.GetElapsedTime(started);
             if (latencies.Take(next + 1).Where(ticks => ticks > 0).ToArray() is { Length: > 0 } done)
                 context.Print(Describe(options, done, elapsed));
             throw;
         }
-        context.Print(Describe(options, latencies, Stopwatch.GetElapsedTime(started)));
+        context.Print(Describe(options, latencies, Ambient.Time.GetElapsedTime(started)));
         return ExitCode.Ok;
 
         async Task CallAsync()
@@ -105,14 +104,14 @@ internal static class BenchCommand
             for (int i; (i = Interlocked.Increment(ref next)) < options.Operations;)
             {
                 if (options.Rate > 0 && TimeSpan.FromSeconds((double)i / options.Rate)
-                    - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } early)
-                    await Task.Delay(early, cancellationToken);
-                var begin = Stopwatch.GetTimestamp();
+                    - Ambient.Time.GetElapsedTime(started) is { Ticks: > 0 } early)
+                    await Ambient.Delay(early, cancellationToken);
+                var begin = Ambient.Time.GetTimestamp();
                 if (options.Load == Load.Put)
                     await client.PutAsync(keys[i % keys.Length], value, cancellationToken: cancellationToken);
                 else
                     await client.GetAsync(keys[i % keys.Length], cancellationToken: cancellationToken);
-                latencies[i] = Stopwatch.GetTimestamp() - begin;
+                latencies[i] = Ambient.Time.GetTimestamp() - begin;
             }
         }
     }
@@ -132,7 +131,7 @@ internal static class BenchCommand
         ]);
     }
 
-    private static long Microseconds(long ticks) => (long)(ticks * 1e6 / Stopwatch.Frequency);
+    private static long Microseconds(long ticks) => (long)(ticks * 1e6 / Ambient.Time.TimestampFrequency);
 
     private static async Task FillAsync(KvClient client, KvBytes[] keys, Options options,
         CancellationToken cancellationToken)

@@ -31,7 +31,7 @@ internal static class DebugCommand
     private static async Task<ExitCode> BundleAsync(string? path, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var now = DateTimeOffset.UtcNow;
+        var now = Ambient.Time.GetUtcNow();
         var name = string.Create(CultureInfo.InvariantCulture, $"kvstore-debug-{now:yyyyMMdd'T'HHmmss'Z'}");
         path ??= $"{name}.tar.gz";
         if (Path.Exists(path))

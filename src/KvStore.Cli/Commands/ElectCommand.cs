@@ -69,7 +69,7 @@ internal static class ElectCommand
         using var signals = new TerminationSignals(interrupted);
         var cancellationToken = signals.Token;
         var what = $"the leadership of '{options.Name}'";
-        using var limit = new WaitLimit(options.Lock.Wait, what, TimeProvider.System);
+        using var limit = new WaitLimit(options.Lock.Wait, what, Ambient.Time);
         await using var client =
             await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken);
         await using var leadership =

@@ -77,5 +77,5 @@ internal static class EventsCommand
     private static DateTimeOffset? ParseTime(string? text, string option) => text is null ? null
         : text.AsSpan().ContainsAny(':', '-')
             ? DateTimeOffset.FromUnixTimeSeconds(RecoveryPointArgument.Parse(text, option))
-            : DateTimeOffset.UtcNow - Durations.Parse(text, option, AgeMax);
+            : Ambient.Time.GetUtcNow() - Durations.Parse(text, option, AgeMax);
 }

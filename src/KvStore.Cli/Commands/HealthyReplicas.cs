@@ -24,7 +24,7 @@ internal static class HealthyReplicas
                 states.SelectMany(Following).Where(HasCaughtUp).Select(replica => (replica.Group, replica.Id)));
             var behind = states.Where(state => !Following(state).All(HasCaughtUp)).ToList();
             if (behind.Count == 0 || repeats == RepeatsMax) return healthy;
-            await Task.Delay(Pause, cancellationToken);
+            await Ambient.Delay(Pause, cancellationToken);
             states = await Task.WhenAll(behind.Select(state => askAgain(state.Node)));
         }
 

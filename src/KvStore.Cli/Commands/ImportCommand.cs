@@ -57,7 +57,7 @@ internal static class ImportCommand
     {
         await using var file = options.File is null or "-" ? null : Open(options.File);
         var stream = file ?? context.Console.Input;
-        using var reporter = new ImportReporter(context.Console, stream, TimeProvider.System);
+        using var reporter = new ImportReporter(context.Console, stream, Ambient.Time);
         using var duplicates = new DuplicateCheck(options.Duplicates, context, reporter)
         {
             FindsAll = options.IsDryRun,

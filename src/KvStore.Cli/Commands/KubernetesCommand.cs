@@ -98,7 +98,7 @@ internal static class KubernetesCommand
             TimeSpan? pause = parsed.GetValue(propagation) is { } text ? Durations.Parse(text, propagation.Name) : null;
             var publisher = PublisherOf(parsed, api, release, context) with
             {
-                AwaitPropagation = pause is { } time ? cancelled => Task.Delay(time, cancelled) : null,
+                AwaitPropagation = pause is { } time ? cancelled => Ambient.Delay(time, cancelled) : null,
                 Copies = [.. ClientsOf(parsed).Where(client => client.Length == 2)
                     .Select(client => (client[0], release.ClientCertificate(client[1]).Secret))],
                 TrustingNamespaces = parsed.GetValue(trusting) ?? [],
@@ -155,7 +155,7 @@ internal static class KubernetesCommand
     private static CertificatePublisher PublisherOf(ParseResult parsed, KubernetesApi api, HelmRelease release,
         CommandContext context)
     {
-        var (time, log) = (TimeProvider.System, context.Console.Error);
+        var (time, log) = (Ambient.Time, context.Console.Error);
         return new CertificatePublisher(api, release,
             parsed.GetValue<string?>(IssuerOption)?.Split('/') is [var group, var kind, var name]
                 ? new CertManagerIssuer(api, release, (group, kind, name), time, log)

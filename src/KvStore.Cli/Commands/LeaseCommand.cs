@@ -135,7 +135,7 @@ internal static class LeaseCommand
                 await client.Leases.TimeToLiveAsync(lease, KvLeaseContent.Times, cancellationToken);
             context.Print(Describe(status));
             if (renewals == Renewals.One) return ExitCode.Ok;
-            await Task.Delay(status.TimeToLive / 3, cancellationToken).ConfigureAwait(
+            await Ambient.Delay(status.TimeToLive / 3, cancellationToken).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing);
             // An interrupt is the normal way to end this command.
             if (cancellationToken.IsCancellationRequested) return ExitCode.Ok;

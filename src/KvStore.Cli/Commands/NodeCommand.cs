@@ -172,7 +172,7 @@ internal static class NodeCommand
 
         if (!waits) return ExitCode.Ok;
         context.Console.ReportsProgress = true;
-        await NodeReplacementWait.WaitAsync(client, node, context.Console.Error, TimeProvider.System,
+        await NodeReplacementWait.WaitAsync(client, node, context.Console.Error, Ambient.Time,
             cancellationToken);
         return ExitCode.Ok;
     }

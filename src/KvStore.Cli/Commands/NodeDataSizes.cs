@@ -19,7 +19,7 @@ internal static class NodeDataSizes
         CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Timeout);
+        limit.ExpireAfter(Timeout);
         try
         {
             return Sum(map, await client.Cluster.ListRangesAsync(null, limit.Token));

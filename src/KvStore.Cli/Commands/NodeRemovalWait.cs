@@ -19,7 +19,7 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
     public async Task<bool> DrainedAsync(CancellationToken cancellationToken)
     {
         var progress = new DrainProgress(node);
-        var time = TimeProvider.System;
+        var time = Ambient.Time;
         var obstacles = new BlockedOperationTimeout($"node drain {node}", time, ResumeCommand);
         var (begin, toldAt, told) = (time.GetTimestamp(), 0L, "");
         while (true)
@@ -33,7 +33,7 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
                     break;
                 case not null when told.Length == 0 && time.GetElapsedTime(begin) < TellInterval:
                     // The node that returned the map has not applied the drain yet.
-                    await Task.Delay(LookInterval, cancellationToken);
+                    await Ambient.Delay(LookInterval, cancellationToken);
                     continue;
                 default:
                     throw new CommandException(ExitCode.Error,
@@ -49,7 +49,7 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
                 progressLog.WriteLine($"kvctl: {extent}: {reasons}");
                 (toldAt, told) = (time.GetTimestamp(), reasons);
             }
-            await Task.Delay(LookInterval, cancellationToken);
+            await Ambient.Delay(LookInterval, cancellationToken);
         }
     }
 
@@ -57,21 +57,21 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
     public async Task GoneAsync(CancellationToken cancellationToken)
     {
         string? told = null;
-        var obstacles = new BlockedOperationTimeout($"node remove {node}", TimeProvider.System, ResumeCommand);
-        var begin = TimeProvider.System.GetTimestamp();
+        var obstacles = new BlockedOperationTimeout($"node remove {node}", Ambient.Time, ResumeCommand);
+        var begin = Ambient.Time.GetTimestamp();
         while (await MapAsync(cancellationToken) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
             // If the node is not marked as leaving, its removal was cancelled. Conclude this only after a delay,
             // because the map may come from a node that has not applied the removal yet.
-            if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
+            if (known.State != KvNodeState.Leaving && Ambient.Time.GetElapsedTime(begin) >= TellInterval)
                 throw new CommandException(ExitCode.Error,
                     $"node {node} stays in the cluster: its removal was cancelled");
             var states = await NodeStates.AskAsync(client, map, cancellationToken);
             obstacles.Observe(new Obstacles(map, states).ToRemove(node));
             if (new DrainProgress(node).RemovalBlocker(map, states) is { } reason && reason != told)
                 progressLog.WriteLine($"kvctl: {told = reason}");
-            await Task.Delay(LookInterval, cancellationToken);
+            await Ambient.Delay(LookInterval, cancellationToken);
         }
     }
 

@@ -14,7 +14,7 @@ internal static class NodeReplacementWait
         CancellationToken cancellationToken)
     {
         var obstacles = new BlockedOperationTimeout($"node replace {node}", time);
-        for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken))
+        for (long? toldAt = null; ; await Ambient.Delay(LookInterval, cancellationToken))
         {
             var map = await client.Cluster.MapAsync(cancellationToken);
             if (map.Nodes.FirstOrDefault(each => each.Id == node) is null)

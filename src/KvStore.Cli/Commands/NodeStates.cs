@@ -89,7 +89,7 @@ internal static class NodeStates
     private static async Task<NodeState> AskOneAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(AskTimeout);
+        limit.ExpireAfter(AskTimeout);
         try
         {
             return new NodeState(node,

@@ -80,8 +80,8 @@ internal static class PlaceCommand
         CancellationToken cancellationToken)
     {
         console.ReportsProgress = true;
-        var time = TimeProvider.System;
-        for (long? reportedAt = null; ; await Task.Delay(PollInterval, cancellationToken))
+        var time = Ambient.Time;
+        for (long? reportedAt = null; ; await Ambient.Delay(PollInterval, cancellationToken))
         {
             var status = await StatusAsync(client, name, cancellationToken);
             if (status.PlacementViolation is not { } violation) return status;

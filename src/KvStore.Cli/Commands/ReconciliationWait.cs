@@ -46,7 +46,7 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     {
         for (var (polls, quiet) = (1, 0); quiet < QuietPollsMin; polls++)
         {
-            await Task.Delay(Pause, cancellationToken);
+            await Ambient.Delay(Pause, cancellationToken);
             var map = await client.Cluster.MapAsync(cancellationToken);
             var survivors = map with
             {

@@ -71,7 +71,7 @@ internal static class RecoverCommand
             .Groups.Any(group => group.Replicas.All(replica => replica.IsLost || replica.Kind != KvReplicaKind.Voter)))
             throw new CommandException(ExitCode.Usage,
                 "--lost is required, because no group has lost all its voters to replaced nodes");
-        var askedAt = TimeProvider.System.GetUtcNow();
+        var askedAt = Ambient.Time.GetUtcNow();
         var (map, survivors, held) =
             await Survivors.AskAsync(client, options.Lost, cancellationToken);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors, options.Abandoned);
@@ -87,7 +87,7 @@ internal static class RecoverCommand
                 + "lose no data. Nothing has changed");
         context.Print(plan.Describe(askedAt));
         context.Console.ReportsProgress = true;
-        var reconciliation = new ReconciliationWait(options.Lost, TimeProvider.System);
+        var reconciliation = new ReconciliationWait(options.Lost, Ambient.Time);
         if (!plan.TakeOvers.Any())
         {
             await reconciliation.RunAsync(client, error, cancellationToken);
@@ -140,7 +140,7 @@ internal static class RecoverCommand
         var map = await client.Cluster.MapAsync(cancellationToken);
         // The builds of a closed cluster may have to wait for its follower, or until it is opened.
         if (map.Role is { Kind: not KvClusterRoleKind.Primary }) return;
-        var wait = new IndexBuildWait(client, TimeProvider.System, Report, Report);
+        var wait = new IndexBuildWait(client, Ambient.Time, Report, Report);
         foreach (var keyspace in map.Keyspaces)
             foreach (var index in keyspace.Indexes) await wait.RunAsync(keyspace.Name, index, cancellationToken);
 
@@ -182,7 +182,7 @@ internal static class RecoverCommand
         // is catching up or has no leader, and while it is creating an empty replica.
         async Task RequestAsync()
         {
-            var began = TimeProvider.System.GetTimestamp();
+            var began = Ambient.Time.GetTimestamp();
             while (true)
             {
                 try
@@ -190,7 +190,7 @@ internal static class RecoverCommand
                     await client.Cluster.TakeOverAbandoningAsync(address, group, lost, abandoned, cancellationToken);
                     return;
                 }
-                catch (KvUnavailableException e) when (TimeProvider.System.GetElapsedTime(began) < ElectionTimeout)
+                catch (KvUnavailableException e) when (Ambient.Time.GetElapsedTime(began) < ElectionTimeout)
                 {
                     // If the group has a leader now, the takeover succeeded and a later step has failed.
                     if (await UntilAsync(client, address, group, IsLedBySurvivor, RetryPause, cancellationToken))
@@ -205,12 +205,12 @@ internal static class RecoverCommand
     private static async Task<bool> UntilAsync(KvClient client, string address, ulong group,
         Func<KvReplicaStatus, bool> condition, TimeSpan timeLimit, CancellationToken cancellationToken)
     {
-        var began = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(began) < timeLimit)
+        var began = Ambient.Time.GetTimestamp();
+        while (Ambient.Time.GetElapsedTime(began) < timeLimit)
         {
             var status = await client.Cluster.StatusAsync(address, cancellationToken);
             if (status.Replicas.Any(replica => replica.Group == group && condition(replica))) return true;
-            await Task.Delay(Pause, cancellationToken);
+            await Ambient.Delay(Pause, cancellationToken);
         }
         return false;
     }

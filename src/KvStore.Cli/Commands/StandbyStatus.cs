@@ -27,7 +27,7 @@ internal static class StandbyStatus
     };
 
     private static long LagSeconds(DateTimeOffset applied) =>
-        Math.Max(0, (long)(DateTimeOffset.UtcNow - applied).TotalSeconds);
+        Math.Max(0, (long)(Ambient.Time.GetUtcNow() - applied).TotalSeconds);
 
     private static string NameOf(KvClusterRoleKind kind) => kind switch
     {

@@ -88,7 +88,7 @@ internal static class TopCommand
         {
             while (true)
             {
-                await Task.Delay(interval, cancellationToken);
+                await Ambient.Delay(interval, cancellationToken);
                 await RefreshAsync(diagnostics, options, context, cancellationToken);
             }
         }

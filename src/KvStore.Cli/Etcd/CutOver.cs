@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using KvStore.Client;
 using KvStore.Client.Migration;
 
@@ -19,14 +18,14 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
         Func<KvMigrationStatus, CancellationToken, Task> verify, CancellationToken cancellationToken)
     {
         status = await replication.CatchUpAsync(status, cancellationToken);
-        var (quietSince, examined) = (Stopwatch.GetTimestamp(), status.Revision);
+        var (quietSince, examined) = (Ambient.Time.GetTimestamp(), status.Revision);
         await verify(status, cancellationToken);
         Dictionary<long, long>? leases = null;
         while (true)
         {
             // Once the quiet period (the required time without client writes) has passed, fetch the leases. That also
             // makes this iteration the last one, so its check for writes covers the whole period.
-            if (Stopwatch.GetElapsedTime(quietSince) >= quietPeriod)
+            if (Ambient.Time.GetElapsedTime(quietSince) >= quietPeriod)
                 leases ??= await source.LeasesAsync(cancellationToken);
             var (head, write) = await FindWriteAsync(examined, cancellationToken);
             if (write is not null)
@@ -36,7 +35,7 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
             examined = head;
             if (leases is not null && status.Revision <= examined) break;
             reporter.Progress($"checking that nothing is written to etcd after revision {status.Revision}");
-            await Task.Delay(PollInterval, cancellationToken);
+            await Ambient.Delay(PollInterval, cancellationToken);
         }
         status = await migrations.CompleteAsync(status,
             leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Key), lease => lease.Value), cancellationToken);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Security;
 using System.Security.Authentication;
 using Google.Protobuf;
@@ -89,11 +88,11 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     private async Task<T> CallAsync<T>(Func<GrpcChannel, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken)
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = Ambient.Time.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             var (endpoint, token) = (_current, Volatile.Read(ref _token));
-            var deadline = DateTime.UtcNow + timeout;
+            var deadline = Ambient.UtcNow + timeout;
             try
             {
                 if (token is null) await SignInAsync(endpoint, deadline, cancellationToken);
@@ -105,14 +104,14 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
                 // Try every endpoint at least once. Do not retry further for an untrusted certificate, which waiting
                 // cannot fix.
                 var hasTime = attempt < _channels.Length
-                    || (Stopwatch.GetElapsedTime(started) < timeout
+                    || (Ambient.Time.GetElapsedTime(started) < timeout
                         && e.Status.DebugException?.GetBaseException() is not AuthenticationException);
                 if (token is not null && hasTime && IsTokenOutdated(e))
                     Interlocked.CompareExchange(ref _token, null, token);
                 else if (hasTime && IsTransient(e)) _current = (endpoint + 1) % _channels.Length;
                 else throw Translate(e, endpoints[endpoint]);
             }
-            await Task.Delay(RetryPause, cancellationToken);
+            await Ambient.Delay(RetryPause, cancellationToken);
         }
     }
 

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace KvStore.Cli.Etcd;
 
 /// <summary>
@@ -24,8 +22,8 @@ internal sealed class MigrationReporter(CliConsole console) : IDisposable
 
     public void Progress(string message)
     {
-        if (message == _shown || (_shownAt is { } last && Stopwatch.GetElapsedTime(last) < _interval)) return;
-        (_shownAt, _shown) = (Stopwatch.GetTimestamp(), message);
+        if (message == _shown || (_shownAt is { } last && Ambient.Time.GetElapsedTime(last) < _interval)) return;
+        (_shownAt, _shown) = (Ambient.Time.GetTimestamp(), message);
         if (!console.IsErrorTerminal)
         {
             console.Error.WriteLine($"kvctl: {message}");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using KvStore.Client;
@@ -81,7 +80,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
                 or CommandException { Code: ExitCode.Unavailable })
             {
                 reporter.WriteLine($"warning: {e.Message.TrimEnd('.')}; trying again");
-                await Task.Delay(LagInterval, cancellationToken);
+                await Ambient.Delay(LagInterval, cancellationToken);
             }
         }
         return status;
@@ -94,7 +93,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         if (status.Revision >= until || status.IsCompleted) return status;
         var loader = new KvMigrationLoader(migrations, status);
         var received = status.Revision;
-        var (measuredAt, currentAt) = (Stopwatch.GetTimestamp(), Stopwatch.GetTimestamp());
+        var (measuredAt, currentAt) = (Ambient.Time.GetTimestamp(), Ambient.Time.GetTimestamp());
         var request = new WatchCreateRequest { StartRevision = (long)received + 1 };
         await foreach (var response in _history.ReadAsync(request, cancellationToken))
         {
@@ -103,20 +102,20 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
                 await loader.AddAsync(change.Kv.ToEntry(), cancellationToken);
             if (response.Events is [.., var last])
                 (received, currentAt) =
-                    ((ulong)last.Kv.ModRevision - (response.Fragment ? 1UL : 0), Stopwatch.GetTimestamp());
+                    ((ulong)last.Kv.ModRevision - (response.Fragment ? 1UL : 0), Ambient.Time.GetTimestamp());
             if (ReferenceEquals(response, SourceHistory.Idle) || received >= until)
                 await loader.FlushAsync(received, cancellationToken);
             if (received >= until || loader.Status.IsCompleted) break;
-            if (Stopwatch.GetElapsedTime(measuredAt) < LagInterval) continue;
+            if (Ambient.Time.GetElapsedTime(measuredAt) < LagInterval) continue;
 
             status = await RefreshAsync(status, cancellationToken);
             if (status.IsCompleted) return status;
             var head = (ulong)(await source.HeadAsync(cancellationToken)).Revision;
             reporter.Progress($"revision {status.Revision} of {head}, lag {(long)(head - status.Revision)} revisions, "
                 + $"{status.Keys} keys");
-            measuredAt = Stopwatch.GetTimestamp();
+            measuredAt = Ambient.Time.GetTimestamp();
             if (head <= received) currentAt = measuredAt;
-            else if (Stopwatch.GetElapsedTime(currentAt) > source.Timeout + 2 * LagInterval)
+            else if (Ambient.Time.GetElapsedTime(currentAt) > source.Timeout + 2 * LagInterval)
                 throw _history.Interrupted($"it did not deliver revision {received + 1}");
         }
         return loader.Status;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using KvStore.Etcd.V3;
@@ -18,11 +17,11 @@ internal sealed class SourceHistory(EtcdSource source)
     {
         if (await IsReadableAsync(1, cancellationToken)) return 1;
         // Open a watch at revision 1, because etcd reports its compaction revision only in a watch response.
-        var started = Stopwatch.GetTimestamp();
+        var started = Ambient.Time.GetTimestamp();
         await foreach (var response in WatchAsync(new() { StartRevision = 1 }, cancellationToken))
         {
             if (response.CompactRevision > 0) return response.CompactRevision;
-            if (Stopwatch.GetElapsedTime(started) > source.Timeout) break;
+            if (Ambient.Time.GetElapsedTime(started) > source.Timeout) break;
         }
         throw Interrupted("it did not report the compaction revision");
     }
@@ -34,7 +33,7 @@ internal sealed class SourceHistory(EtcdSource source)
     public async Task<KeyValue?> FindClientWriteAsync(long after, long through, CancellationToken cancellationToken)
     {
         if (through <= after) return null;
-        var lastEvent = Stopwatch.GetTimestamp();
+        var lastEvent = Ambient.Time.GetTimestamp();
         await foreach (var response in ReadAsync(new() { StartRevision = after + 1, PrevKv = true }, cancellationToken))
         {
             if (response.CompactRevision > 0) throw new SourceCompactedException();
@@ -42,8 +41,8 @@ internal sealed class SourceHistory(EtcdSource source)
                 each.Type == Event.Types.EventType.Put || each.PrevKv is not { Lease: not 0 }) is { } write)
                 return write.Kv;
             if (response.Events is [.., var last] && !response.Fragment && last.Kv.ModRevision >= through) return null;
-            if (response.Events.Count > 0) lastEvent = Stopwatch.GetTimestamp();
-            if (Stopwatch.GetElapsedTime(lastEvent) > source.Timeout) break;
+            if (response.Events.Count > 0) lastEvent = Ambient.Time.GetTimestamp();
+            if (Ambient.Time.GetElapsedTime(lastEvent) > source.Timeout) break;
         }
         throw Interrupted($"it did not deliver revision {through}");
     }
@@ -117,7 +116,7 @@ internal sealed class SourceHistory(EtcdSource source)
             while (!next.IsCompleted)
             {
                 yield return Idle;
-                await ((Task)next.WaitAsync(IdleInterval, cancellationToken))
+                await ((Task)next.WaitAsync(IdleInterval, Ambient.Time, cancellationToken))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellationToken.ThrowIfCancellationRequested();
             }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Shared.Versions;
@@ -51,8 +50,8 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
         CancellationToken cancellationToken)
     {
         var history = client.Cluster.History;
-        var id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        var hold = await KvSnapshotHold.PlaceAsync(history, scope, id, HoldTimeToLive, TimeProvider.System,
+        var id = Ambient.NewId();
+        var hold = await KvSnapshotHold.PlaceAsync(history, scope, id, HoldTimeToLive, Ambient.Time,
             message => warnings.WriteLine($"kvctl: {message}"), cancellationToken);
         try
         {

@@ -93,7 +93,7 @@ internal sealed class Completer(CliConsole console, SharedConnections? connectio
         CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(LookupTime);
+        limit.ExpireAfter(LookupTime);
         // Without a terminal, a missing password is an error instead of a prompt.
         using var quiet = new CliConsole(Stream.Null, TextWriter.Null, input: null, console.Environment);
         try

@@ -98,7 +98,7 @@ internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisp
                     isTransient ? ExitCode.Unavailable
                     : status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? ExitCode.Permission
                     : ExitCode.Error, ParseObject(text)?["message"]?.ToString() ?? text.Trim());
-            await Task.Delay(RetryInterval, cancellationToken);
+            await Ambient.Delay(RetryInterval, cancellationToken);
         }
 
         CommandException Failure(ExitCode code, string reason) =>

@@ -10,6 +10,6 @@ internal sealed class LoggingPollDelay(TextWriter log)
     public Task PauseAsync(string reason, CancellationToken cancellationToken)
     {
         if (reason != _reported) log.WriteLine($"kvctl: waiting: {_reported = reason}");
-        return Task.Delay(Interval, cancellationToken);
+        return Ambient.Delay(Interval, cancellationToken);
     }
 }

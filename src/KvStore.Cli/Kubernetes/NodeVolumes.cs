@@ -62,7 +62,7 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
     {
         try
         {
-            await MatchAsync().WaitAsync(MatchTimeout, cancellationToken);
+            await MatchAsync().WaitAsync(MatchTimeout, Ambient.Time, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or TimeoutException)
         {

@@ -312,7 +312,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         CancellationToken cancellationToken)
     {
         await using var client = ClientOf(state);
-        var begin = Stopwatch.GetTimestamp();
+        var begin = Ambient.Time.GetTimestamp();
         var waiting = state.Nodes.ToList();
         if (started.Count > 0)
             _progress.WriteLine($"starting {(started.Count == 1 ? "1 node" : $"{started.Count} nodes")} …");
@@ -341,11 +341,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             if (waiting.Exists(
                 node => !started.ContainsKey(node.NodeId) && NodeProcess.StateOf(node) == ProcessState.Stopped))
                 return false;
-            if (Stopwatch.GetElapsedTime(begin) > ReadyTimeout)
+            if (Ambient.Time.GetElapsedTime(begin) > ReadyTimeout)
                 throw new CommandException(ExitCode.Error,
                     $"node {waiting[^1].NodeId} is not ready after {ReadyTimeout.TotalSeconds:0} s: {reason}; see "
                     + $"{waiting[^1].LogFile}");
-            await Task.Delay(50, cancellationToken);
+            await Ambient.Delay(TimeSpan.FromMilliseconds(50), cancellationToken);
         }
     }
 
@@ -417,7 +417,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             CancellationToken cancellationToken)
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            limit.CancelAfter(AskTimeout);
+            limit.ExpireAfter(AskTimeout);
             try
             {
                 var status = await client.Cluster.StatusAsync(node.ClientAddress, limit.Token);

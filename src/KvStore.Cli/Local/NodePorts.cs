@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Cli.Platform;
@@ -21,21 +20,21 @@ internal static class NodePorts
     /// <exception cref="CommandException">Another process keeps one of the ports in use.</exception>
     public static async Task WaitUntilFreeAsync(LocalNode node, CancellationToken cancellationToken)
     {
-        var began = Stopwatch.GetTimestamp();
+        var began = Ambient.Time.GetTimestamp();
         foreach (var endpoint in ((string[])[node.ClientAddress, node.PeerAddress, node.HttpAddress]).Select(
             IPEndPoint.Parse))
         {
             while (!IsFree(endpoint))
             {
                 var owner = PortOwner.Find(endpoint.Port);
-                if (Stopwatch.GetElapsedTime(began) > (owner is { Name: "" } ? EndingMax : SignalMax))
+                if (Ambient.Time.GetElapsedTime(began) > (owner is { Name: "" } ? EndingMax : SignalMax))
                 {
                     var who = owner is null ? "another process" : $"{owner.Name} (process {owner.ProcessId})";
                     throw new CommandException(ExitCode.Error,
                         $"port {endpoint.Port}, which node {node.NodeId} needs, is in use by {who}; stop that process, "
                         + "or choose other ports with --base-port");
                 }
-                await Task.Delay(20, cancellationToken);
+                await Ambient.Delay(TimeSpan.FromMilliseconds(20), cancellationToken);
             }
         }
     }

@@ -65,11 +65,11 @@ internal static class NodeProcess
     /// <summary>Waits until a signalled process has released its ports and files. Returns false on timeout.</summary>
     public static async Task<bool> HasEndedAsync(LocalNode node, TimeSpan within)
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = Ambient.Time.GetTimestamp();
         while (!INodeProcesses.Current.IsGone(node))
         {
-            if (Stopwatch.GetElapsedTime(started) > within) return false;
-            await Task.Delay(20);
+            if (Ambient.Time.GetElapsedTime(started) > within) return false;
+            await Ambient.Delay(TimeSpan.FromMilliseconds(20));
         }
         return true;
     }

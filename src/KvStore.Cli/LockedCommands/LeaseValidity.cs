@@ -16,10 +16,10 @@ internal sealed record LeaseValidity(TimeSpan TimeToLive, Func<TimeSpan> SafeFor
     private static readonly TimeSpan KillTime = TimeSpan.FromMilliseconds(20);
 
     public static LeaseValidity Of(KvLock held, TimeSpan timeToLive) =>
-        new(timeToLive, () => held.SafeFor, held.Lost, TimeProvider.System);
+        new(timeToLive, () => held.SafeFor, held.Lost, Ambient.Time);
 
     public static LeaseValidity Of(KvLeadership led, TimeSpan timeToLive) =>
-        new(timeToLive, () => led.SafeFor, led.Lost, TimeProvider.System);
+        new(timeToLive, () => led.SafeFor, led.Lost, Ambient.Time);
 
     /// <summary>
     /// The remaining validity at which the command receives SIGTERM. By then the lock has not been renewed for at least

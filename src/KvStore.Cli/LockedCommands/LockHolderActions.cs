@@ -24,7 +24,8 @@ internal static class LockHolderActions
     {
         using var reader = console.WatchReader(interrupted);
         using var mayHold = CancellationTokenSource.CreateLinkedTokenSource(lost, reader.Token);
-        await Task.Delay(Timeout.Infinite, mayHold.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Ambient.Delay(Timeout.InfiniteTimeSpan, mayHold.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return lost.IsCancellationRequested ? Lost(what, ExitCode.Unavailable, console) : ExitCode.Ok;
     }
 

@@ -84,7 +84,7 @@ public sealed class KvSnapshotHold : IAsyncDisposable
     {
         await DisposeAsync().ConfigureAwait(false);
         if (_hold is null) return;
-        using var timeout = new CancellationTokenSource(ReleaseTimeout);
+        using var timeout = new CancellationTokenSource(ReleaseTimeout, Ambient.Time);
         try
         {
             await _hold(TimeSpan.Zero, timeout.Token).ConfigureAwait(false);

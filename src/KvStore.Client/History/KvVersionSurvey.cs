@@ -51,7 +51,7 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
         try
         {
             var map = await dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
-                new CallOptions(null, DateTime.UtcNow + AnswerTimeMax, cancellationToken)).ConfigureAwait(false);
+                new CallOptions(null, Ambient.UtcNow + AnswerTimeMax, cancellationToken)).ConfigureAwait(false);
             return dispatcher.Topology.Learn(map, address) is null ? KvClusterMap.From(map) : null;
         }
         catch (RpcException)

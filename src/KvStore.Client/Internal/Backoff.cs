@@ -10,7 +10,7 @@ internal sealed class Backoff(TimeSpan min, TimeSpan max, TimeProvider time)
 
     public long Now => time.GetTimestamp();
 
-    public static TimeSpan WithJitter(TimeSpan pause) => pause * (1 - (0.5 * Random.Shared.NextDouble()));
+    public static TimeSpan WithJitter(TimeSpan pause) => pause * (1 - (0.5 * Ambient.Random.NextDouble()));
 
     public TimeSpan After(int attempts) =>
         WithJitter(TimeSpan.FromTicks(Math.Min(max.Ticks, min.Ticks << Math.Clamp(attempts, 0, DoublingsMax))));

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using KvStore.Shared.Versions;
@@ -109,7 +108,7 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
     private static ulong ToWire(long? quotaBytes) => quotaBytes is null or > 0 ? (ulong)(quotaBytes ?? 0)
         : throw new ArgumentOutOfRangeException(nameof(quotaBytes), "A quota must be positive, or null for none.");
 
-    private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+    private static ulong NewRequestId() => Ambient.NewId() | 1;
 
     private Task<T> CallAsync<T>(string operation, Func<Keyspaces.KeyspacesClient, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken) =>

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
@@ -69,7 +68,7 @@ internal sealed class RangeCalls(KvClient client)
         (ranges, options) => ranges.SetBalancingAsync(new SetBalancingRequest { Action = action }, options),
         cancellationToken);
 
-    private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+    private static ulong NewRequestId() => Ambient.NewId() | 1;
 
     /// <summary>Repeats the request until the split, move or merge is complete. Each call is a long poll.</summary>
     private async Task<IReadOnlyList<KvRangePlace>> HandOffAsync(string operation,

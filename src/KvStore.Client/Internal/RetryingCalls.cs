@@ -65,7 +65,7 @@ internal sealed class RetryingCalls(KvClient client)
                 if (client.FollowerFence is > 0 and var fence)
                     (headers ??= []).Add(CallHeaders.FollowerFence, fence.ToString(CultureInfo.InvariantCulture));
                 var options =
-                    new CallOptions(headers, DateTime.UtcNow + (left < most ? left : most), cancellationToken);
+                    new CallOptions(headers, Ambient.UtcNow + (left < most ? left : most), cancellationToken);
                 return await send(InvokerTo(address), options).ConfigureAwait(false);
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException

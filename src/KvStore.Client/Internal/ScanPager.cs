@@ -106,7 +106,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     telemetry?.Attempt(connection.Address);
                     var call =
                         new CallOptions(telemetry?.Headers,
-                            DateTime.UtcNow.AddMilliseconds(dispatcher.MillisecondsUntil(deadline, dispatcher.Now)),
+                            Ambient.UtcNow.AddMilliseconds(dispatcher.MillisecondsUntil(deadline, dispatcher.Now)),
                             cancellationToken);
                     var sentAt = dispatcher.Now;
                     var page = await new Kv.KvClient(connection.FailoverInvoker)

@@ -97,7 +97,7 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
             static status => !status.NeedsRewrite, cancellationToken).ConfigureAwait(false));
 
     public CallOptions Options(CancellationToken cancellationToken) =>
-        new CallOptions().WithDeadline(DateTime.UtcNow + client.Options.Timeout).WithCancellationToken(
+        new CallOptions().WithDeadline(Ambient.UtcNow + client.Options.Timeout).WithCancellationToken(
             cancellationToken);
 
     /// <summary>Repeats a call, which receives the previous response, until the node has finished its work.</summary>
@@ -115,7 +115,7 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
                 answer = await _nodes.CallAsync(address, Options(cancellationToken),
                     (node, options) => send(node.Cluster, last, options)).ConfigureAwait(false);
                 if (isDone(answer)) return answer;
-                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+                await Ambient.Delay(TimeSpan.FromMilliseconds(pause), cancellationToken).ConfigureAwait(false);
             }
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)

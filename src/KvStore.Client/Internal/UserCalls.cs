@@ -41,7 +41,7 @@ internal sealed class UserCalls(KvClient client)
             return Task.FromException(new KvPreconditionFailedException(
                 $"{NameOf(operation)}: this client does not use TLS; users need Tls = required on all nodes"));
         var id = new Metadata.Entry("kvstore-change-id",
-            Random.Shared.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture));
+            Ambient.Random.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture));
         return CallAsync(operation,
             (users, options) => send(users, options.WithHeaders([.. options.Headers ?? [], id])), cancellationToken,
             HashingTimeout(client.Options));

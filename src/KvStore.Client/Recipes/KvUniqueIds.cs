@@ -168,7 +168,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private async Task TakeWorkerAsync(CancellationToken cancellationToken)
     {
         await ReleaseLockAsync().ConfigureAwait(false);
-        var (others, first) = (_workers - 1, Random.Shared.Next(_workers));
+        var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
             // The generator's previous worker number is tried last.

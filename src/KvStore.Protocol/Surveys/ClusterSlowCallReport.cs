@@ -61,7 +61,7 @@ internal sealed record ClusterSlowCallReport(IReadOnlyList<SlowCallExplanation> 
     {
         var report = await node.CallAsync(static (invoker, options) =>
             new Diagnostics.DiagnosticsClient(invoker).SlowAsync(new SlowRequest(), options)).ConfigureAwait(false);
-        return (report, DateTimeOffset.UtcNow);
+        return (report, Ambient.Time.GetUtcNow());
     }
 
     private static TimeSpan Microseconds(ulong count) => TimeSpan.FromMicroseconds((double)count);

@@ -16,7 +16,7 @@ internal abstract class NodeFanOut
         CancellationToken cancellationToken)
     {
         var listed = await ListAsync(timeout, cancellationToken).ConfigureAwait(false);
-        var options = new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
+        var options = new CallOptions(deadline: Ambient.UtcNow + timeout, cancellationToken: cancellationToken);
         var calls = listed.OrderBy(node => node.Id).Select(node =>
             new QueriedNode(this, node.Id, node.Address, options))
             .Select(node => (Node: node, Call: ask(node))).ToList();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 
@@ -26,10 +25,10 @@ internal sealed class QueriedNode(NodeFanOut nodes, ulong id, string address, Ca
         var readings = new ClockReading[ClockReadings];
         for (var i = 0; i < readings.Length; i++)
         {
-            var (sent, start) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+            var (sent, start) = (Ambient.Time.GetUtcNow(), Ambient.Time.GetTimestamp());
             var clock = await CallAsync(static (invoker, options) =>
                 new Diagnostics.DiagnosticsClient(invoker).ClockAsync(new(), options)).ConfigureAwait(false);
-            var halfTrip = Stopwatch.GetElapsedTime(start) / 2;
+            var halfTrip = Ambient.Time.GetElapsedTime(start) / 2;
             readings[i] = new ClockReading(UnixMicroseconds.ToTime(clock.UnixTimeUs) - (sent + halfTrip), halfTrip);
         }
         return readings.MinBy(reading => reading.Error);

@@ -42,7 +42,7 @@ internal static class CertificateCheck
         var all = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (sum, status) => sum | status.Status);
         if (all == X509ChainStatusFlags.NoError || (all & ~NoTrustedRoot) != 0 || !links.Any(trusted.ListsIntermediate))
             return Describe(chain, all);
-        var now = (policy.VerificationTimeIgnored ? DateTime.UtcNow : policy.VerificationTime).ToUniversalTime();
+        var now = (policy.VerificationTimeIgnored ? Ambient.UtcNow : policy.VerificationTime).ToUniversalTime();
         var last = chain.ChainElements[^1].Certificate;
         return now < last.NotBefore.ToUniversalTime() || now > last.NotAfter.ToUniversalTime()
             ? NotTimeValid : trusted.Refusal(links);

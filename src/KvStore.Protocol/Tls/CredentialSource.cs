@@ -41,7 +41,7 @@ internal sealed class CredentialSource : IDisposable
     public CredentialSource(CredentialFiles files, CredentialUse use, Func<Credentials, string?> refuse,
         ILogger logger, TimeProvider? time = null)
     {
-        (_files, _use, _refuse, _logger, _time) = (files, use, refuse, logger, time ?? TimeProvider.System);
+        (_files, _use, _refuse, _logger, _time) = (files, use, refuse, logger, time ?? Ambient.Time);
         var texts = files.Read();
         _lastProcessedState = texts.Digest();
         _current = Load(texts);

@@ -15,13 +15,13 @@ internal sealed class RunningCalls : IDisposable
     private readonly ConcurrentDictionary<Entry, bool> _calls = [];
     private readonly UserTableCache _users;
     private readonly TimeProvider _wallClock;
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
     private int _started;
 
     public RunningCalls(UserTableCache users, TimeProvider wallClock)
     {
         (_users, _wallClock) = (users, wallClock);
-        _timer = new Timer(_ => CheckAll());
+        _timer = Ambient.Time.CreateTimer(_ => CheckAll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>

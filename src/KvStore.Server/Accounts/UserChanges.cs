@@ -128,7 +128,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         async Task AskAsync(NodeId other)
         {
             var status = await router.TryAskAsync(other, channel => new Cluster.ClusterClient(channel).StatusAsync(
-                new(), deadline: DateTime.UtcNow + NodeTimeout, cancellationToken: context.CancellationToken))
+                new(), deadline: Ambient.UtcNow + NodeTimeout, cancellationToken: context.CancellationToken))
                 .ConfigureAwait(false) ?? throw NoResponse(rule, other);
             if (!satisfies(status)) throw TakesPlainText(rule, other);
         }

@@ -30,7 +30,7 @@ internal sealed class VerifiedPasswords
 
     private async Task ExpireAsync(string digest)
     {
-        await Task.Delay(Lifetime).ConfigureAwait(false);
+        await Ambient.Delay(Lifetime).ConfigureAwait(false);
         _digests.TryRemove(digest, out _);
     }
 }

@@ -116,7 +116,7 @@ internal sealed class AuditLog : IDisposable
     {
         try
         {
-            file.Append(line.ToJson(TimeProvider.System.GetUtcNow(), _node.Value));
+            file.Append(line.ToJson(Ambient.Time.GetUtcNow(), _node.Value));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

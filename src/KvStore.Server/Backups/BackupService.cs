@@ -128,7 +128,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
 
     public async Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, RequestContext context)
     {
-        await _backups.RecordAsync(DateTimeOffset.UtcNow, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        await _backups.RecordAsync(Ambient.Time.GetUtcNow(), CallTimeLimit.Deadline(context, time))
+            .ConfigureAwait(false);
         return new RecordBackupResponse();
     }
 
@@ -151,7 +152,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
         CancellationToken cancellationToken)
     {
-        var (range, throttle) = (Find(request.Route), new BulkThrottle(node.Admission, time, Task.Delay));
+        var (range, throttle) = (Find(request.Route), new BulkThrottle(node.Admission, time, Ambient.Delay));
         using var pinned =
             await node.Reads.PinRangeAsync(new RangeRoute(range.Id, range.Epoch),
                 request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
@@ -202,8 +203,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
 
         async Task SendAsync(ReadRangeResponse response)
         {
-            await responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
-                .ConfigureAwait(false);
+            await responses.WriteAsync(response, cancellationToken)
+                .WaitAsync(ReaderTimeout, Ambient.Time, cancellationToken).ConfigureAwait(false);
             if (throttle.IsLimited)
                 await throttle.ObeyLimitAsync(response.CalculateSize(), BulkThrottle.PauseMax, cancellationToken)
                     .ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class KeyCommand
     public static async Task<MasterKey> RunAsync(string command, string setting, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Timeout);
+        limit.ExpireAfter(Timeout);
         using var process = Start(command, setting);
         try
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using KvStore.Node;
 using KvStore.Node.Startup;
@@ -126,12 +125,12 @@ internal sealed class NodeEncryption(EncryptedDirectory directory, KvStoreServer
         var bytesPerSecond = (double)((long)options.ScrubRateMebibytesMax << 20);
         try
         {
-            var began = Stopwatch.GetTimestamp();
+            var began = Ambient.Time.GetTimestamp();
             foreach (var bytes in directory.Files.RewriteOutdated((long)options.DiskReserveMebibytes << 20))
             {
-                var pause = TimeSpan.FromSeconds(bytes / bytesPerSecond) - Stopwatch.GetElapsedTime(began);
+                var pause = TimeSpan.FromSeconds(bytes / bytesPerSecond) - Ambient.Time.GetElapsedTime(began);
                 if (_closing.Token.WaitHandle.WaitOne(pause > TimeSpan.Zero ? pause : TimeSpan.Zero)) return null;
-                began = Stopwatch.GetTimestamp();
+                began = Ambient.Time.GetTimestamp();
             }
 
             ServerLogMessages.FilesRewritten(logger);

@@ -75,7 +75,7 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
         RequestContext context)
     {
         var options = ForwardedHeaders.OptionsOf(context, EtcdKeyspaces.RelayHeader, keyspace.Name)
-            .WithDeadline(DateTime.UtcNow + AskOthersFor);
+            .WithDeadline(Ambient.UtcNow + AskOthersFor);
         var response = await router.TryAskAsync(other,
             channel => new Maintenance.MaintenanceClient(channel).AlarmAsync(request, options)).ConfigureAwait(false);
         // The disk of a node that is down does not block writes, so that node has no alarm.

@@ -22,7 +22,7 @@ internal sealed class EtcdLeadership(KvNode node)
         for (var waited = TimeSpan.Zero; node.LeaderOf(group) != target; waited += PollInterval)
         {
             if (waited >= Timeout) throw EtcdError.TimedOut.ToException();
-            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            await Ambient.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 }

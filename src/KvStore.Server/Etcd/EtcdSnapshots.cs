@@ -70,8 +70,8 @@ internal sealed class EtcdSnapshots(ReadPath reads, EtcdKeyspaces keyspaces, Etc
             await foreach (var part in new SnapshotWriter(content).WriteAsync(cancellationToken).ConfigureAwait(false))
             {
                 (part.Header, part.Version) = (header, EtcdStatus.Version);
-                await responses.WriteAsync(part, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
-                    .ConfigureAwait(false);
+                await responses.WriteAsync(part, cancellationToken)
+                    .WaitAsync(ReaderTimeout, Ambient.Time, cancellationToken).ConfigureAwait(false);
                 gate.RateLimiter?.ChargeResponse(keyspace.Caller, part.Blob.Length);
             }
         }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Node;
@@ -28,13 +27,13 @@ internal sealed class MemberRemoval(KvNode node, NestedCalls native, Router rout
         if (node.Map?.Find(id) is null) throw EtcdError.MemberNotFound.ToException();
         await _remove(new() { NodeId = id.Value, Drain = true }, context).ConfigureAwait(false);
         var timeLimit = CallTimeLimit.Left(context) - AnswerTime;
-        for (var waited = Stopwatch.StartNew(); !await HasLeftAsync(id, context).ConfigureAwait(false);)
+        for (var began = Ambient.Time.GetTimestamp(); !await HasLeftAsync(id, context).ConfigureAwait(false);)
         {
-            if (waited.Elapsed >= timeLimit)
+            if (Ambient.Time.GetElapsedTime(began) >= timeLimit)
                 throw Errors.WithStatus(StatusCode.Unavailable,
                     $"etcdserver: the removal of node {id} has begun, but the cluster still needs the node. Keep it "
                     + $"running until it has left the member list; 'kvctl node list' shows the progress");
-            await Task.Delay(PollInterval, context.CancellationToken).ConfigureAwait(false);
+            await Ambient.Delay(PollInterval, context.CancellationToken).ConfigureAwait(false);
         }
     }
 

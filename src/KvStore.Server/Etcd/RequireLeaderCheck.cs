@@ -39,7 +39,7 @@ internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, T
         for (var waited = TimeSpan.Zero; IsMissing(call.Context); waited += PollInterval)
         {
             if (waited >= waitMax) throw new NodeException(NoLeader);
-            await Task.Delay(PollInterval, call.Context.CancellationToken).ConfigureAwait(false);
+            await Ambient.Delay(PollInterval, call.Context.CancellationToken).ConfigureAwait(false);
         }
         return await next(call).ConfigureAwait(false);
     }
@@ -51,7 +51,7 @@ internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, T
         var context = stream.Context;
         var (group, misses, interval) = (keyspaces.Of(context).Group, 0, leaderlessMax / ChecksPerLimit);
         using var call = new CancellableCall(context);
-        using var checks = new Timer(_ =>
+        using var checks = Ambient.Time.CreateTimer(_ =>
         {
             misses = HasNone(group) ? misses + 1 : 0;
             if (misses > ChecksPerLimit) call.End(NoLeader);

@@ -79,8 +79,8 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest ou
     {
         var (method, aborted) = (MethodTable.Find(wire.FullName)!, _origin.Aborted);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, options.CancellationToken);
-        if (options.Deadline - DateTime.UtcNow is { } left)
-            cancellation.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        if (options.Deadline - Ambient.UtcNow is { } left)
+            cancellation.ExpireAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
         var nested = new NestedRequest(_origin, options.Headers, cancellation.Token);
         // Several streams can run for one request, so they cannot share its reservation for the response.
         if (method.IsStream) nested.Memory = CallMemory.None;

@@ -39,7 +39,7 @@ internal sealed class OpenStreams() : PipelineStage(StageScope.Request)
         // Without the barrier, this thread and the last stream could each miss the other's write.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _open) == 0) return;
-        await Task.WhenAny(_none.Task, Task.Delay(max)).ConfigureAwait(false);
+        await Task.WhenAny(_none.Task, Ambient.Delay(max)).ConfigureAwait(false);
     }
 
     private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiCall<TRequest, TResponse> call,

@@ -25,7 +25,7 @@ internal static class BackgroundGcKeeper
         // This mode prevents the blocking collections that fragmentation would cause. It has no effect if background
         // collection is disabled.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
-        return new Timer(static _ => CollectIfNeeded(), state: null, Interval, Interval);
+        return Ambient.Time.CreateTimer(static _ => CollectIfNeeded(), state: null, Interval, Interval);
     }
 
     internal static bool IsNeeded(GCLatencyMode mode, long oldestGenerationBytes) =>

@@ -71,7 +71,7 @@ internal sealed class HttpVersionSwitch
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(
             connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().ConnectionClosedRequested);
-        silence.CancelAfter(SilenceMax);
+        silence.ExpireAfter(SilenceMax);
         var input = connection.Transport.Input;
         try
         {

@@ -22,7 +22,7 @@ internal static partial class SystemdNotifier
             {
                 if (reason != reported) await SendAsync($"STATUS={reason.ReplaceLineEndings(" ")}");
                 reported = reason;
-                await Task.Delay(TimeSpan.FromMilliseconds(200), cancellationToken);
+                await Ambient.Delay(TimeSpan.FromMilliseconds(200), cancellationToken);
             }
             await SendAsync("READY=1\nSTATUS=serving");
 

@@ -9,7 +9,7 @@ namespace KvStore.Server.Hosting;
 internal sealed class ThrottledLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) =>
-        new ThrottledLogger(loggers.CreateLogger(categoryName), TimeProvider.System);
+        new ThrottledLogger(loggers.CreateLogger(categoryName), Ambient.Time);
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 

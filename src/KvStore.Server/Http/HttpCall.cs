@@ -44,7 +44,7 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
     public CancellationToken Ended => (_ended ??= CreateEnd()).Token;
 
     /// <summary>The error if an invalid token or the time limit has cancelled this request, or else null.</summary>
-    public NodeError? CancelledBy => _tokenRefusal ?? DeadlineStage.ExpiryOfRoute(context, TimeProvider.System);
+    public NodeError? CancelledBy => _tokenRefusal ?? DeadlineStage.ExpiryOfRoute(context, Ambient.Time);
 
     public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() =>
         _body = await RequestBody.ReadAsync(http, bodyBytesMax).ConfigureAwait(false);
@@ -118,8 +118,8 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
     {
         var end =
             CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, backend.Stopping, MonitorToken());
-        if (DeadlineStage.LeftOfRoute(context, TimeProvider.System) is { } left)
-            end.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        if (DeadlineStage.LeftOfRoute(context, Ambient.Time) is { } left)
+            end.ExpireAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
         return end;
     }
 

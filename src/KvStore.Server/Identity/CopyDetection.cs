@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using KvStore.Node;
 using KvStore.Node.Peer;
 using KvStore.Raft;
@@ -41,7 +40,7 @@ internal sealed class CopyDetection : IDisposable
     }
 
     /// <summary>Distinguishes this process from others that use the same identity. It is never 0.</summary>
-    public ulong ProcessId { get; } = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+    public ulong ProcessId { get; } = Ambient.NewId() | 1;
 
     /// <summary>The newest durable batch of this node's write-ahead log.</summary>
     public ulong WalBatch => _node.WalBatches.Synced;

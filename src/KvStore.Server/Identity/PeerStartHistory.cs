@@ -24,7 +24,7 @@ internal sealed class PeerStartHistory : IDisposable
     private readonly string _directory;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<NodeId, PeerProgressAnnouncement> _seen = new();
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
     private readonly Lock _storing = new();
     // Guarded by _storing.
     private List<string> _stored;
@@ -36,7 +36,7 @@ internal sealed class PeerStartHistory : IDisposable
         (_fileSystem, _directory, _logger) = (fileSystem, directory, logger);
         Load();
         _stored = Lines();
-        _timer = new Timer(_ => Store(), null, StoreInterval, StoreInterval);
+        _timer = Ambient.Time.CreateTimer(_ => Store(), null, StoreInterval, StoreInterval);
     }
 
     /// <summary>The newest state of a node that this node has seen, or null.</summary>

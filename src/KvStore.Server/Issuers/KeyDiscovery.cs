@@ -27,7 +27,7 @@ internal static class KeyDiscovery
         CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeout);
+        limit.ExpireAfter(timeout);
         var isKubernetes = issuer.KeySource == (uint)KeySource.Kubernetes;
         var location = issuer.DiscoveryUrl.Length > 0 ? new Uri(issuer.DiscoveryUrl)
             : !isKubernetes ? new Uri(issuer.Url.TrimEnd('/') + DocumentPath)

@@ -54,7 +54,8 @@ internal sealed class TokenAuthenticator(AccessGate gate, KeyRefresher keys, Ide
         // A wrong signature can also mean a new key, if the issuer uses no key ids or reuses them.
         if (result.Refusal.Reason is NodeErrorReason.TokenKeyUnknown or NodeErrorReason.TokenSignature)
             await keys.RefreshAsync(result.Issuer!, KeyRefresher.UnknownKeyInterval)
-                .WaitAsync(KeyWaitMax, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .WaitAsync(KeyWaitMax, Ambient.Time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await gate.RefreshAsync(cancellationToken).ConfigureAwait(false);
         return await AttemptAsync().ConfigureAwait(false);
 

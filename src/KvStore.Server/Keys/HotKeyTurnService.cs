@@ -65,7 +65,7 @@ internal sealed class HotKeyTurnService(HotKeyScheduler turns, RangeResolver ran
         Task granted = turn.Granted;
         while (true)
         {
-            await granted.WaitAsync(HeartbeatInterval, cancellation)
+            await granted.WaitAsync(HeartbeatInterval, Ambient.Time, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
             if (granted.IsCompleted) return await turn.Granted.ConfigureAwait(false);

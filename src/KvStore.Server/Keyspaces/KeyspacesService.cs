@@ -60,7 +60,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
     }
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private static long Now => Ambient.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private async Task<KeyspaceDescriptor> CreateAsync(CreateKeyspaceRequest request, RequestContext context)
     {
@@ -78,7 +78,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             Origin = new()
             {
                 RequestId = request.RequestId != 0
-                    ? request.RequestId : (ulong)Random.Shared.NextInt64(1, long.MaxValue),
+                    ? request.RequestId : (ulong)Ambient.Random.NextInt64(1, long.MaxValue),
                 UnixTimeMs = Now, OwnLocks = request.OwnLocks,
             },
         };

@@ -79,7 +79,7 @@ internal sealed class GroupRenewals(GroupExistenceCheck groups, WritePath writes
         try
         {
             using var call = new Lease.LeaseClient(replica.Connect())
-                .KeepAlive(ForwardedHeaders.OptionsOf(context).WithDeadline(DateTime.UtcNow + Timeout));
+                .KeepAlive(ForwardedHeaders.OptionsOf(context).WithDeadline(Ambient.UtcNow + Timeout));
             await call.RequestStream.WriteAsync(new() { Leases = { leases } }, context.CancellationToken)
                 .ConfigureAwait(false);
             if (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))

@@ -66,7 +66,7 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan readMax)
     private async Task<LeaderResponse> ReadInTimeAsync(string name, CancellationToken cancellationToken)
     {
         using var time = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        time.CancelAfter(readMax);
+        time.ExpireAfter(readMax);
         try
         {
             return await ReadAsync(name, time.Token).ConfigureAwait(false);

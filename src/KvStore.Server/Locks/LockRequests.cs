@@ -58,7 +58,7 @@ internal sealed class LockRequests(LockOperations locks, LockAccessRules claims,
                 await Task.WhenAny(completion.Task, claim.Queued).WaitAsync(context.CancellationToken)
                     .ConfigureAwait(false);
             var answer =
-                await completion.Task.WaitAsync(WaitOf(request, context), context.CancellationToken)
+                await completion.Task.WaitAsync(WaitOf(request, context), Ambient.Time, context.CancellationToken)
                     .ConfigureAwait(false);
             if (answer.Outcome != LockOutcome.Waiting) return Response(answer);
         }

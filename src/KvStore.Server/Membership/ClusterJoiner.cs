@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
@@ -61,7 +60,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         if (NodesToAsk(options.Join) is not { } nodes) return;
-        var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        var seed = Ambient.NewId();
         using var directory = JoiningNodeDirectory.Open(options.DataDirectory, files, seed);
         if (directory is null) return;
         // Check the certificate before joining, so that a process that cannot run as this node does not take over its
@@ -105,7 +104,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                         $"cannot join through {url}: it is not a KvStore node of a release that supports joining");
             }
             JoinLogMessages.Waits(logger, url, response.Reason);
-            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
+            await Ambient.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -120,7 +119,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
             : string.Join(',', founders.Select(founder => founder.ClientAddress));
         var nodes = NodesToAsk(others) ?? [];
         var request = Request(node.Id.Value, node.Identity.Incarnation);
-        await Task.Delay(BootstrapDelay, cancellationToken).ConfigureAwait(false);
+        await Ambient.Delay(BootstrapDelay, cancellationToken).ConfigureAwait(false);
         for (var attempt = 0; node.Membership.AwaitsAdmission && nodes.Count > 0; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
@@ -141,7 +140,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                 node.Membership.AdmissionRefused(new ReadinessFailure(cause, response.Reason));
                 JoinLogMessages.Waits(logger, url, response.Reason);
             }
-            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
+            await Ambient.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -166,7 +165,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         try
         {
             await new Members.MembersClient(channel).ReplaceNodeAsync(
-                new ReplaceNodeRequest { NodeId = options.NodeId }, deadline: DateTime.UtcNow + CallTimeout,
+                new ReplaceNodeRequest { NodeId = options.NodeId }, deadline: Ambient.UtcNow + CallTimeout,
                 cancellationToken: cancellationToken).ResponseAsync.ConfigureAwait(false);
             return $"node {options.NodeId} has lost its data, and this node is replacing it";
         }
@@ -208,7 +207,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         try
         {
             var status = await new Cluster.ClusterClient(channel).StatusAsync(new StatusRequest(),
-                deadline: DateTime.UtcNow + StatusTimeout, cancellationToken: cancellationToken)
+                deadline: Ambient.UtcNow + StatusTimeout, cancellationToken: cancellationToken)
                 .ResponseAsync.ConfigureAwait(false);
             if (status.Encryption is { Enabled: true } && !_hasWarnedOfPlaintext
                 && options is { EncryptionKeyFile: "", EncryptionKeyCommand: "" })
@@ -231,7 +230,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         try
         {
             return AdmissionResponse.Of(await new Members.MembersClient(channel).AddNodeAsync(request,
-                deadline: DateTime.UtcNow + CallTimeout, cancellationToken: cancellationToken)
+                deadline: Ambient.UtcNow + CallTimeout, cancellationToken: cancellationToken)
                 .ResponseAsync.ConfigureAwait(false));
         }
         catch (RpcException e)

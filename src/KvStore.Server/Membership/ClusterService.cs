@@ -29,7 +29,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = time.Now;
-    private readonly ulong _process = (ulong)Random.Shared.Next(1, int.MaxValue);
+    private readonly ulong _process = (ulong)Ambient.Random.Next(1, int.MaxValue);
 
     /// <summary>
     /// A removed node forwards this call, so a client that knows only its address still finds the cluster.
@@ -38,7 +38,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     {
         if (node is { Membership.State: MembershipState.Removed, Map: { } last } && !context.IsForwarded)
         {
-            var brief = context.With(DateTime.UtcNow + AskOthersFor, context.CancellationToken);
+            var brief = context.With(Ambient.UtcNow + AskOthersFor, context.CancellationToken);
             foreach (var other in last.Nodes.Where(other => other.Id != node.Id))
             {
                 if (router.PeerOf(other.Id) is not { } peer) continue;

@@ -21,7 +21,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
         if (lost.Contains(node.Id))
             throw NodeException.Invalid(
                 $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost");
-        var recovery = new QuorumRecovery(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        var recovery = new QuorumRecovery(lost, Ambient.Time.GetUtcNow().ToUnixTimeMilliseconds());
         if (await TakeOverAsync(group, recovery, request.AbandonedKeyspaces).ConfigureAwait(false) is { } reason)
             throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"recovery of group {group} was refused: {reason}");

@@ -35,7 +35,7 @@ internal sealed class ReplacementRequests(ITimeSource time)
     public async Task<NodeRecord?> FindAsync(
         NodeId node, ReadOnlyMemory<byte> holder, CancellationToken cancellationToken)
     {
-        for (var until = time.Now + TimeLimit; ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
+        for (var until = time.Now + TimeLimit; ; await Ambient.Delay(Pause, cancellationToken).ConfigureAwait(false))
         {
             lock (_lock)
                 if (_newest.TryGetValue(node, out var found) && time.Now - found.At < Kept

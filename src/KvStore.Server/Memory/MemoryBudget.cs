@@ -208,7 +208,7 @@ internal sealed class MemoryBudget(MemoryPlan plan, MemoryPressure pressure, ITi
 
     private async Task CheckLaterAsync()
     {
-        await Task.Delay(CheckInterval).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await Ambient.Delay(CheckInterval).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         lock (_lock) _isCheckScheduled = false;
         RevokeOverdue();
     }

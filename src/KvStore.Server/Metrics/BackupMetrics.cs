@@ -35,5 +35,5 @@ internal static class BackupMetrics
     }
 
     private static long AgeOf(ulong unixSecond) =>
-        Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - (long)unixSecond);
+        Math.Max(0, Ambient.Time.GetUtcNow().ToUnixTimeSeconds() - (long)unixSecond);
 }

@@ -13,7 +13,7 @@ internal sealed class LoadHistory : IDisposable
     private readonly OperationCounts _operations;
     private readonly Func<double> _diskFreeBytes;
     private readonly ITimeSource _time;
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
     private readonly Queue<(MonotonicTime Time, LoadSample Sample)> _samples = new();
     private (MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu) _previous;
 
@@ -21,7 +21,7 @@ internal sealed class LoadHistory : IDisposable
     {
         (_operations, _diskFreeBytes, _time) = (operations, diskFreeBytes, time);
         _previous = Totals();
-        _timer = new Timer(_ => Record(), null, Interval, Interval);
+        _timer = Ambient.Time.CreateTimer(_ => Record(), null, Interval, Interval);
     }
 
     public List<LoadSample> Read()

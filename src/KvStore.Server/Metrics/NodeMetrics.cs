@@ -226,7 +226,7 @@ internal sealed class NodeMetrics : IDisposable
             "Open file descriptors, including connections. Investigate if it exceeds 80% of `process_max_fds`.");
         Gauge("process_max_fds", OpenFiles.Max, "The limit on open file descriptors.");
         _meter.CreateObservableGauge("kvstore_time_seconds",
-            () => (DateTime.UtcNow - DateTime.UnixEpoch).TotalSeconds,
+            () => (Ambient.UtcNow - DateTime.UnixEpoch).TotalSeconds,
             description: "The node's wall clock in Unix time, which dates the recovery points of backups. Investigate "
                 + "if it differs from its `timestamp()` by a second or more.");
         Gauge("dotnet_gc_heap_bytes", () => GC.GetTotalMemory(forceFullCollection: false), "Size of the managed heap.");

@@ -63,7 +63,7 @@ internal sealed partial class QueueMetrics(KvNode node, ITimeSource time, ILogge
     {
         for (var (pause, previous) = (Interval, TimeSpan.Zero); ;)
         {
-            await Task.Delay(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Ambient.Delay(pause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stopping.IsCancellationRequested) return;
             var began = time.Now;
             try
@@ -110,7 +110,7 @@ internal sealed partial class QueueMetrics(KvNode node, ITimeSource time, ILogge
     private async Task<Reading?> MeasureAsync(LedQueueStore store, QueueKeys keys, ArrivalTimes arrivals,
         CancellationToken stopping)
     {
-        var now = DateTimeOffset.UtcNow;
+        var now = Ambient.Time.GetUtcNow();
         if (await new QueueCounter(store, keys).CountWithRunningAsync(now, stopping).ConfigureAwait(false)
             is not { } counts)
             return null;

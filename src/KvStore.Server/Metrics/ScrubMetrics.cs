@@ -10,7 +10,7 @@ internal static class ScrubMetrics
     public static void Describe(Meter meter, Scrubber scrubber, KvNode node)
     {
         meter.CreateObservableGauge("kvstore_scrub_age_seconds",
-            () => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - scrubber.Status.Progress.Completed),
+            () => Math.Max(0, Ambient.Time.GetUtcNow().ToUnixTimeSeconds() - scrubber.Status.Progress.Completed),
             description: "Time since all stored data was last verified. Investigate if it exceeds twice the interval.");
         meter.CreateObservableGauge("kvstore_scrub_interval_seconds",
             () => (long)scrubber.Options.Interval.TotalSeconds, description: "The value of `ScrubIntervalSeconds`.");

@@ -30,5 +30,5 @@ internal static class StandbyMetrics
                     ? [new Measurement<long>(value(role))] : [], description: description);
     }
 
-    public static long LagSeconds(long applied) => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - applied);
+    public static long LagSeconds(long applied) => Math.Max(0, Ambient.Time.GetUtcNow().ToUnixTimeSeconds() - applied);
 }

@@ -52,7 +52,7 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
     };
 
     private static bool HasTime(RequestContext context) => context.Deadline == DateTime.MaxValue
-        ? context.Request.Header(TimeoutHeader) is null : context.Deadline > DateTime.UtcNow;
+        ? context.Request.Header(TimeoutHeader) is null : context.Deadline > Ambient.UtcNow;
 
     private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
 

@@ -14,7 +14,9 @@ internal static partial class BootClock
 
     public static long Nanoseconds()
     {
+#pragma warning disable RS0030 // This is the real clock of the node, which a simulator replaces as a whole.
         if (OperatingSystem.IsWindows()) return Stopwatch.GetElapsedTime(0).Ticks * TimeSpan.NanosecondsPerTick;
+#pragma warning restore RS0030
         var clock = OperatingSystem.IsLinux() ? LinuxClock : OperatingSystem.IsMacOS() ? MacClock
             : throw new PlatformNotSupportedException("A KvStore node runs only on Linux, Windows and macOS.");
         if (ClockGetTime(clock, out var time) != 0) throw new InvalidOperationException("clock_gettime failed.");

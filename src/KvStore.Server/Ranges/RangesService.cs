@@ -95,13 +95,13 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         return new SpreadPrefixResponse();
     }
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private static long Now => Ambient.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private Task<HandOffResponse> ServeAsync<TRequest>(RequestContext context, TRequest request, ulong requestId,
         Func<ClusterMap, ulong, Task<HandOffResponse>> begin)
         where TRequest : class
     {
-        var id = requestId != 0 ? requestId : (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        var id = requestId != 0 ? requestId : (ulong)Ambient.Random.NextInt64(1, long.MaxValue);
         return router.ServeAsync(context, request, default, () => ranges.Map,
             map => FindRequest(map, id)?.SourceGroup ?? GroupId.Meta,
             map => FindRequest(map, id) is { } begun ? AwaitAsync(context, begun.Id) : begin(map, id));

@@ -34,7 +34,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
     public Task DrainAsync()
     {
         foreach (var listener in _listeners) listener.Dispose();
-        return Task.Delay(roundTrip + jitter);
+        return Ambient.Delay(roundTrip + jitter);
     }
 
     public void Dispose()
@@ -61,7 +61,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
             {
                 PeerLogMessages.AcceptFailed(logger, e.Message);
                 // Pause, because an immediate retry would also fail if the process is out of file descriptors.
-                await Task.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
+                await Ambient.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
             }
         }
     }
@@ -75,7 +75,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
             caller.NoDelay = true;
             var source = ((IPEndPoint)caller.RemoteEndPoint!).Address;
             Func<TimeSpan> delay = SimulatedRegions.IsSource(source) && !source.Equals(Source)
-                ? () => (roundTrip + (jitter * Random.Shared.NextDouble())) / 2 : static () => TimeSpan.Zero;
+                ? () => (roundTrip + (jitter * Ambient.Random.NextDouble())) / 2 : static () => TimeSpan.Zero;
             await node.ConnectAsync(target, stop).ConfigureAwait(false);
             await Task.WhenAll(new DelayLine(caller, node, _clock, delay).RunAsync(stop),
                 new DelayLine(node, caller, _clock, delay).RunAsync(stop)).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class CallTimeLimit
     public static TimeSpan Left(RequestContext context)
     {
         if (context.Deadline == DateTime.MaxValue) return context.DefaultLimit;
-        var left = context.Deadline - DateTime.UtcNow;
+        var left = context.Deadline - Ambient.UtcNow;
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 

@@ -49,7 +49,7 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         var request = new FrameRequest(call);
         var memory = request.Memory = new CallMemory(budget, request);
         var context = new RequestContext(request, method,
-            call.Deadline is { } deadline ? DateTime.UtcNow + (deadline - time.Now) : DateTime.MaxValue, call.Token);
+            call.Deadline is { } deadline ? Ambient.UtcNow + (deadline - time.Now) : DateTime.MaxValue, call.Token);
         // A graceful shutdown waits for the reply, as the web server does for its own requests.
         open.Enter(request);
         try

@@ -28,7 +28,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, RequestContext
     private (GroupId Group, int Guess) _asked;
 
     /// <inheritdoc cref="Router.Timers"/>
-    public TimeProvider Timers { get; init; } = TimeProvider.System;
+    public TimeProvider Timers { get; init; } = Ambient.Time;
 
     /// <summary>The failure of an attempt that may have written, after which the write was sent again.</summary>
     public NodeError? LostWrite { get; private set; }

@@ -81,7 +81,7 @@ internal sealed class Peer(NodeId id, ChannelBase channel, Forwarder forwarder, 
 
     private PendingCall? TrySendFrame(ApiMethod method, IMessage request, RequestContext context, string[] headers)
     {
-        TimeSpan? left = context.Deadline == DateTime.MaxValue ? null : context.Deadline - DateTime.UtcNow;
+        TimeSpan? left = context.Deadline == DateTime.MaxValue ? null : context.Deadline - Ambient.UtcNow;
         if (left <= TimeSpan.Zero || context.CancellationToken.IsCancellationRequested || !forwarder.TryReach(id)
             || request.CalculateSize() >= FrameBytesLimit)
             return null;
@@ -130,7 +130,7 @@ internal sealed class Peer(NodeId id, ChannelBase channel, Forwarder forwarder, 
         ForwardingOutcome.Answered => reply.Status == (uint)StatusCode.OK ? null
             : new RpcException(new Status((StatusCode)reply.Status, reply.Detail),
                 reply.Error.IsEmpty ? [] : new Metadata { { Errors.Trailer, reply.Error.ToByteArray() } }),
-        _ when reply.Outcome == ForwardingOutcome.Expired || context.Deadline <= DateTime.UtcNow =>
+        _ when reply.Outcome == ForwardingOutcome.Expired || context.Deadline <= Ambient.UtcNow =>
             new RpcException(new Status(StatusCode.DeadlineExceeded, $"node {id} did not respond in time")),
         ForwardingOutcome.Cancelled => new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled")),
         _ => Lost("has stopped responding, or has lost its connection to this node"),

@@ -40,7 +40,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
     /// <summary>Schedules pauses and time limits. Tests replace it with virtual time.</summary>
-    public TimeProvider Timers { get; init; } = TimeProvider.System;
+    public TimeProvider Timers { get; init; } = Ambient.Time;
 
     /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
     public IPAddress? Source { get; init; }

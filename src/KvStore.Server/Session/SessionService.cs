@@ -38,7 +38,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
-        var throttle = output.IsBulk ? new BulkThrottle(node.Admission, time, Task.Delay) : null;
+        var throttle = output.IsBulk ? new BulkThrottle(node.Admission, time, Ambient.Delay) : null;
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
         {
             try

@@ -16,7 +16,7 @@ internal sealed class NodeInstruments
     {
         (Journal, Events, Settings) = (journal, new NodeEvents(journal), new RedactedSettings(options));
         Slow = new SlowCalls(logger);
-        Stalls = new StallMonitor(TimeProvider.System, logger) { Counted = Events.Stalled };
+        Stalls = new StallMonitor(Ambient.Time, logger) { Counted = Events.Stalled };
     }
 
     public EventJournal Journal { get; }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using KvStore.Node;
 using KvStore.Node.Memory;
 using KvStore.Server.Audit;
@@ -43,7 +42,7 @@ internal sealed class NodeStage : IDisposable
             _cache = new RecordCache(
                 _options.RecordCacheMebibytes >= 0 ? (long)_options.RecordCacheMebibytes << 20 : memory.CacheBytes);
             var stores = new FasterRecordStoreFactory(files, StoreOptions(memory)) { MemoryBytes = memory.RecordBytes };
-            var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
+            var seed = Ambient.NewId();
             reportProgress("reading the write-ahead log");
             Node = KvNode.Open(memory.Fit(_options.ToNodeOptions()),
                 new NodeServices(files, stores, time, ports.Transport, _workers, environment.Loggers, seed)

@@ -37,7 +37,7 @@ internal readonly struct OperationTelemetry
     private readonly long _begin;
 
     private OperationTelemetry(string operation, string keyspace, Activity? span) =>
-        (_operation, _keyspace, _span, _begin) = (operation, keyspace, span, Stopwatch.GetTimestamp());
+        (_operation, _keyspace, _span, _begin) = (operation, keyspace, span, Ambient.Time.GetTimestamp());
 
     public static bool IsOn => Source.HasListeners() || Duration.Enabled;
 
@@ -88,6 +88,6 @@ internal readonly struct OperationTelemetry
         var tags = new TagList { { "db.system.name", System }, { "db.operation.name", _operation } };
         if (_keyspace.Length > 0) tags.Add("db.namespace", _keyspace);
         if (errorType is not null) tags.Add("error.type", errorType);
-        Duration.Record(Stopwatch.GetElapsedTime(_begin).TotalSeconds, tags);
+        Duration.Record(Ambient.Time.GetElapsedTime(_begin).TotalSeconds, tags);
     }
 }

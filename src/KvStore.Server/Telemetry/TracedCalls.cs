@@ -40,7 +40,7 @@ internal sealed class TracedCalls(KeyspaceNames keyspaces, OperationCounts count
         var telemetry = OperationTelemetry.IsOn
             ? OperationTelemetry.Begin(operation, keyspaces.Of(call.Request!), CallerOf(call.Context))
             : (OperationTelemetry?)null;
-        var begin = Stopwatch.GetTimestamp();
+        var begin = Ambient.Time.GetTimestamp();
         try
         {
             var response = await next(call).ConfigureAwait(false);
@@ -63,7 +63,7 @@ internal sealed class TracedCalls(KeyspaceNames keyspaces, OperationCounts count
         }
         finally
         {
-            durations.Add(Stopwatch.GetElapsedTime(begin));
+            durations.Add(Ambient.Time.GetElapsedTime(begin));
         }
     }
 }

@@ -64,7 +64,7 @@ internal sealed class NodeTls : IDisposable
         if (options.Tls == TlsMode.Off) return null;
         try
         {
-            return new NodeTls(options, loggers.CreateLogger<NodeTls>(), clock ?? TimeProvider.System);
+            return new NodeTls(options, loggers.CreateLogger<NodeTls>(), clock ?? Ambient.Time);
         }
         catch (CredentialException e)
         {
@@ -131,7 +131,7 @@ internal sealed class NodeTls : IDisposable
     public async Task<string?> ProbeKeyHashAsync(NodeId node, string clientAddress, TimeSpan timeout)
     {
         if (!Uri.TryCreate($"tcp://{clientAddress}", UriKind.Absolute, out var address)) return null;
-        using var limit = new CancellationTokenSource(timeout);
+        using var limit = new CancellationTokenSource(timeout, Ambient.Time);
         try
         {
             using var stream = new SslStream(await NodeChannel

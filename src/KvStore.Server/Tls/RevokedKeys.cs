@@ -14,7 +14,7 @@ internal sealed class RevokedKeys : IDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
     private volatile Func<UserTable?> _users = static () => null;
-    private Timer? _timer;
+    private ITimer? _timer;
     private ulong _revision;
 
     /// <summary>Raised on any thread soon after the list has changed.</summary>
@@ -27,7 +27,7 @@ internal sealed class RevokedKeys : IDisposable
     public void Follow(Func<UserTable?> users)
     {
         _users = users;
-        _timer = new Timer(_ =>
+        _timer = Ambient.Time.CreateTimer(_ =>
         {
             var revision = users()?.Revocations.Revision ?? 0;
             if (Interlocked.Exchange(ref _revision, revision) != revision) Changed?.Invoke();

@@ -7,6 +7,8 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
+#pragma warning disable RS0030 // The time limit of a socket never runs in a simulation.
+
 namespace KvStore.Server.Tls;
 
 /// <summary>

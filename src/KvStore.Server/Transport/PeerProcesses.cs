@@ -30,7 +30,7 @@ internal sealed class PeerProcesses
     public string? Admit(Hello hello, Socket connection, TimeSpan timeLimit, Action<NodeId, PeerFrame> send)
     {
         var node = new NodeId(hello.NodeId);
-        var probe = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        var probe = (ulong)Ambient.Random.NextInt64(1, long.MaxValue);
         // Count probes instead of measuring elapsed time, so that a pause of this process does not use up the timeout.
         for (var probesLeft = (int)(timeLimit / ProbeInterval); ; probesLeft--)
         {

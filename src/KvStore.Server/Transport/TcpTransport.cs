@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
@@ -287,7 +286,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 if (_stopping) return;
                 PeerLogMessages.AcceptFailed(logger, e.Message);
                 // Pause, because an immediate retry would also fail if the process is out of file descriptors.
+#pragma warning disable RS0030 // A socket thread never runs in a simulation.
                 Thread.Sleep(RedialPause);
+#pragma warning restore RS0030
                 continue;
             }
 
@@ -402,7 +403,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 // support.
                 if (!isCounted) Plain?.Count(PlainConnections.Nodes);
                 isCounted = true;
-                var began = Stopwatch.GetTimestamp();
+                var began = Ambient.Time.GetTimestamp();
                 traffic?.CountReceived(body.Length);
                 var frame = frames.IsCompressed ? decompressor.Decode(body) : PeerFrame.Parser.ParseFrom(body);
                 // Calls read and write keys. A removed node's Raft messages pass, so that it learns of its removal.
@@ -413,7 +414,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
                 using (InlineWorkerExecution.Collect()) _receiver?.Received(from, frame, connection);
-                traffic?.AddReceiveTime(Stopwatch.GetElapsedTime(began));
+                traffic?.AddReceiveTime(Ambient.Time.GetElapsedTime(began));
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException

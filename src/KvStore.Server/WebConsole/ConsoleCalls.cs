@@ -22,7 +22,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Protocol.V1.Diagnostics.DiagnosticsClient Diagnostics => new(invoker);
     public NodeFanOut AllNodes => new ConsoleNodes(invoker);
 
-    public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
+    public static CallOptions Options => new(deadline: Ambient.UtcNow + Timeout);
 
     /// <summary>
     /// The timeout for fetching a report from one node. It must exceed the time for which that node waits for its
@@ -47,7 +47,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     {
         try
         {
-            return (await call(new CallOptions(deadline: DateTime.UtcNow + NodeTimeout)), StatusCode.OK);
+            return (await call(new CallOptions(deadline: Ambient.UtcNow + NodeTimeout)), StatusCode.OK);
         }
         catch (RpcException e) when (e.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied))
         {

@@ -14,7 +14,7 @@ internal sealed class ConsoleNodes(CallInvoker invoker) : NodeFanOut
     protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var map = await new Cluster.ClusterClient(invoker).GetMapAsync(new(), deadline: DateTime.UtcNow + timeout,
+        var map = await new Cluster.ClusterClient(invoker).GetMapAsync(new(), deadline: Ambient.UtcNow + timeout,
             cancellationToken: cancellationToken).ConfigureAwait(false);
         return map.Nodes.Select(node => (node.NodeId, node.ClientAddress));
     }

@@ -69,7 +69,7 @@ internal sealed class QueueListing(ConsoleRequest request)
     }
 
     private Task<QueueCounts?> CountAsync(string name) => new QueueCounter(_store, new(name, request.Query.Prefix))
-        .CountWithRunningAsync(DateTimeOffset.UtcNow, Aborted);
+        .CountWithRunningAsync(Ambient.Time.GetUtcNow(), Aborted);
 
     private QueueAdministration Open(string name) => new(_store, new QueueKeys(name, request.Query.Prefix));
 

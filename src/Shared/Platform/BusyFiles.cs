@@ -37,7 +37,9 @@ internal static class BusyFiles
             catch (Exception e) when (OperatingSystem.IsWindows() && attempt < AttemptsMax
                 && (uint)e.HResult is AccessDenied or SharingViolation or DirectoryNotEmpty)
             {
+#pragma warning disable RS0030 // Only a real file on Windows can be busy.
                 Thread.Sleep(PauseMilliseconds);
+#pragma warning restore RS0030
             }
         }
     }

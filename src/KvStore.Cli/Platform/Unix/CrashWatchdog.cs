@@ -50,7 +50,7 @@ internal sealed class CrashWatchdog : IDisposable
     }
 
     /// <summary>The variable that marks the command's processes. Its name is unique, so that locks can nest.</summary>
-    public string Variable { get; } = $"KVCTL_RUN_{Guid.NewGuid():N}";
+    public string Variable { get; } = $"KVCTL_RUN_{Ambient.NewGuid():N}";
 
     /// <summary>
     /// Registers the command's process and its group, which are killed even if they unset the variable.

@@ -58,7 +58,7 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
                     .ConfigureAwait(false);
             // The worker has finished, but this instance keeps the leadership. If it resigned, another instance would
             // be elected and would repeat the finished work.
-            await Task.Delay(Timeout.InfiniteTimeSpan, term.Token).ConfigureAwait(false);
+            await Ambient.Delay(Timeout.InfiniteTimeSpan, term.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (term.IsCancellationRequested)
         {

@@ -12,13 +12,13 @@ namespace KvStore.Client.Internal.Recipes;
 internal sealed class RecipeEnvironment(IKvClient client)
 {
     private static readonly KvClientOptions Defaults = new();
-    private static readonly Backoff DefaultBackoff = new(Defaults.BackoffMin, Defaults.BackoffMax, TimeProvider.System);
+    private static readonly Backoff DefaultBackoff = new(Defaults.BackoffMin, Defaults.BackoffMax, Ambient.Time);
     private static readonly Backoff RefusalBackoff =
-        new(Defaults.BackoffMin, TimeSpan.FromSeconds(5), TimeProvider.System);
+        new(Defaults.BackoffMin, TimeSpan.FromSeconds(5), Ambient.Time);
 
     private readonly KvClient? _client = client as KvClient;
 
-    public TimeProvider Time => _client?.Options.TimeProvider ?? TimeProvider.System;
+    public TimeProvider Time => _client?.Options.TimeProvider ?? Ambient.Time;
 
     public ILogger Log => _client?.Dispatcher.Log ?? (ILogger)NullLogger.Instance;
 

@@ -9,7 +9,7 @@ namespace KvStore.Client.Internal.Recipes;
 internal sealed class SemaphoreSlotHints(int slots)
 {
     private readonly Lock _gate = new();
-    private readonly int _start = Random.Shared.Next(slots);
+    private readonly int _start = Ambient.Random.Next(slots);
     private readonly int[] _claims = new int[slots];
 
     /// <summary>

@@ -45,7 +45,7 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
         CancellationToken cancellationToken)
     {
         if (await ListFromMapAsync(cancellationToken).ConfigureAwait(false) is { } listed) return listed;
-        var options = new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
+        var options = new CallOptions(deadline: Ambient.UtcNow + timeout, cancellationToken: cancellationToken);
         var endpoints = await Task.WhenAll(topology.Endpoints.Select(each => IdentifyAsync(each, options)))
             .ConfigureAwait(false);
         // The first refresh may have timed out on a slow node that does have a map, so the map is requested again.

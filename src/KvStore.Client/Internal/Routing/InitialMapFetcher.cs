@@ -15,13 +15,13 @@ internal sealed class InitialMapFetcher(TimeSpan timeout, DialLimiter turns)
     {
         if (addresses is [var only]) return [ask(only)];
         var waitMax = timeout / 4;
-        var hasTurn = await turns.TryTakeAsync(() => Task.Delay(waitMax)).ConfigureAwait(false);
+        var hasTurn = await turns.TryTakeAsync(() => Ambient.Delay(waitMax)).ConfigureAwait(false);
         List<Task<Failure?>> requests = [];
         try
         {
             var first = ask(addresses[0]);
             requests.Add(first);
-            var timeLimit = Task.Delay(Backoff.WithJitter(waitMax < TimeLimitMax ? waitMax : TimeLimitMax));
+            var timeLimit = Ambient.Delay(Backoff.WithJitter(waitMax < TimeLimitMax ? waitMax : TimeLimitMax));
             if (await Task.WhenAny(first, timeLimit).ConfigureAwait(false) != first
                 || await first.ConfigureAwait(false) is not null)
                 requests.AddRange(addresses[1..].Select(ask));

@@ -16,7 +16,7 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
     /// </summary>
     private static readonly TimeSpan RankingAgeMax = TimeSpan.FromMilliseconds(500);
 
-    private readonly int _offset = Random.Shared.Next(1024);
+    private readonly int _offset = Ambient.Random.Next(1024);
     private readonly ConcurrentDictionary<ulong, CachedRanking> _rankings = new();
     private int _version;
 

@@ -30,7 +30,7 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         if (DetourTo(target) is not var (node, endpoint)) return await direct.ResponseAsync.ConfigureAwait(false);
         Task directEnded = ObserveAsync(direct.ResponseAsync);
         if (!target.Reachability.IsFailing)
-            await directEnded.WaitAsync(HeadStart).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await directEnded.WaitAsync(HeadStart, Ambient.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
 
         var headers = new Metadata { { CallHeaders.Node, node.ToString(CultureInfo.InvariantCulture) } };

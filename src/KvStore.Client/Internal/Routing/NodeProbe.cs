@@ -101,7 +101,7 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         ProbeResponse answer;
         try
         {
-            answer = await connection.Cluster.ProbeAsync(new ProbeRequest(), deadline: DateTime.UtcNow + Timeout)
+            answer = await connection.Cluster.ProbeAsync(new ProbeRequest(), deadline: Ambient.UtcNow + Timeout)
                 .ResponseAsync.ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)

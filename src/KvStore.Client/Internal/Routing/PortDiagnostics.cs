@@ -65,7 +65,7 @@ internal sealed class PortDiagnostics(string scheme, ClientTls tls)
     public async Task<string?> AskForRefusalAsync(string address)
     {
         if (scheme != "https") return null;
-        using var timeLimit = new CancellationTokenSource(TimeLimit);
+        using var timeLimit = new CancellationTokenSource(TimeLimit, Ambient.Time);
         var uri = new Uri($"{scheme}://{address}");
         var options = tls.Options();
         options.TargetHost = uri.IdnHost;

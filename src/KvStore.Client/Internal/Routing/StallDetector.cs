@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Internal.Transport;
@@ -50,9 +49,9 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
     {
         lock (_gate)
         {
-            if (_check is not null && (!_check.IsCompleted || Stopwatch.GetElapsedTime(_checkedAt) < Interval))
+            if (_check is not null && (!_check.IsCompleted || Ambient.Time.GetElapsedTime(_checkedAt) < Interval))
                 return _check;
-            _checkedAt = Stopwatch.GetTimestamp();
+            _checkedAt = Ambient.Time.GetTimestamp();
             return _check = Task.Run(ProbeAsync);
         }
     }
@@ -73,7 +72,7 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
     private async Task ProbeAsync()
     {
         var node = connection.Reachability;
-        if (Stopwatch.GetElapsedTime(_stalledAt) > PatienceKept) _patience = 1;
+        if (Ambient.Time.GetElapsedTime(_stalledAt) > PatienceKept) _patience = 1;
         using var finished = new CancellationTokenSource();
         node.ExpectResponse();
         var probe = SendAsync();
@@ -81,7 +80,7 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
         if (!await CompletesAsync(probe, Interval * _patience).ConfigureAwait(false)
             && await dispatcher.Topology.RefreshAsync().ConfigureAwait(false) is null
             && !probe.IsCompleted && node.TryMarkStalled())
-            (_patience, _stalledAt) = (Math.Min(2 * _patience, PatienceMax), Stopwatch.GetTimestamp());
+            (_patience, _stalledAt) = (Math.Min(2 * _patience, PatienceMax), Ambient.Time.GetTimestamp());
         await finished.CancelAsync().ConfigureAwait(false);
         await CompletesAsync(probe, Interval).ConfigureAwait(false);
 
@@ -92,7 +91,7 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
     /// <summary>Returns whether the task succeeds or fails in time. Its failure then counts as observed.</summary>
     private static async Task<bool> CompletesAsync(Task task, TimeSpan limit)
     {
-        await task.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await task.WaitAsync(limit, Ambient.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return task.IsCompleted;
     }
 

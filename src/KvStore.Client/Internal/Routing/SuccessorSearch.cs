@@ -75,7 +75,7 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
         {
             try
             {
-                return await connection.Cluster.GetMapAsync(new GetMapRequest(), deadline: DateTime.UtcNow + AskTimeout)
+                return await connection.Cluster.GetMapAsync(new GetMapRequest(), deadline: Ambient.UtcNow + AskTimeout)
                     .ResponseAsync.ConfigureAwait(false);
             }
             catch (Exception e) when (e is RpcException or ObjectDisposedException)

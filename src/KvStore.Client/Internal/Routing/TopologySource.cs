@@ -34,13 +34,13 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private Task<Failure?>? _refresh;
     private volatile Task? _firstFullRound;
     private bool _refreshing;
-    private int _rotation = Random.Shared.Next(1024);
+    private int _rotation = Ambient.Random.Next(1024);
     /// <summary>
     /// The round-robin counter that selects the nodes for a refresh of the map. Retries have their own counter. Each
     /// retry also refreshes the map, so a shared counter would advance twice per retry, and retries would skip every
     /// other node.
     /// </summary>
-    private int _refreshRotation = Random.Shared.Next(1024);
+    private int _refreshRotation = Ambient.Random.Next(1024);
     private long _refreshedAt;
     private long? _searchedAt;
     private volatile bool _isReadOnly;
@@ -132,7 +132,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         if (seeds.Length == 1 || Current.ClusterId.Length > 0) return;
         var wait = TimeSpan.FromTicks(Math.Clamp(limit.Ticks, 0, TimeSpan.TicksPerMinute));
         // The call itself reports a timeout or a cancellation.
-        await ((Task)RefreshAsync()).WaitAsync(wait, cancellationToken)
+        await ((Task)RefreshAsync()).WaitAsync(wait, Ambient.Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -249,7 +249,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         {
             var search = successors.FindAsync(map.ClusterId, Generations.Of(map.Role), others);
             if (map.Role is null or { Kind: ClusterRoleKind.Primary }
-                && await Task.WhenAny(search, Task.Delay(OtherSiteWait)).ConfigureAwait(false) != search)
+                && await Task.WhenAny(search, Ambient.Delay(OtherSiteWait)).ConfigureAwait(false) != search)
             {
                 MergeMap(map);
                 _ = Task.Run(async () => Follow(await search.ConfigureAwait(false)));
@@ -304,7 +304,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         }
         Log.Successor(log, previous, map.ClusterId);
         // A closed cluster is about to refuse the writes in flight, whose outcomes would otherwise be unknown.
-        _ = connections.ReplaceAllAsync(wasClosed ? Task.Delay(AskTimeout) : Task.CompletedTask);
+        _ = connections.ReplaceAllAsync(wasClosed ? Ambient.Delay(AskTimeout) : Task.CompletedTask);
         LeaderChanged?.Invoke();
         return true;
     }
@@ -392,11 +392,11 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// </summary>
     private async Task<ClusterMap> MapOfAsync(string address)
     {
-        var deadline = DateTime.UtcNow + (Current.ClusterId.Length == 0 ? ClientTls.HandshakeMax : AskTimeout);
+        var deadline = Ambient.UtcNow + (Current.ClusterId.Length == 0 ? ClientTls.HandshakeMax : AskTimeout);
         var answer = connections.To(address).Cluster.GetMapAsync(new GetMapRequest(), deadline: deadline).ResponseAsync;
         try
         {
-            return await answer.WaitAsync(AskTimeout).ConfigureAwait(false);
+            return await answer.WaitAsync(AskTimeout, Ambient.Time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -58,7 +58,7 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
             Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch },
         };
         var answer = await new Kv.KvClient(connection.FailoverInvoker)
-            .OpenSessionAsync(request, deadline: DateTime.UtcNow + Timeout).ConfigureAwait(false);
+            .OpenSessionAsync(request, deadline: Ambient.UtcNow + Timeout).ConfigureAwait(false);
         Log.SessionOpened(dispatcher.Log, answer.SessionGroup, answer.SessionIndex);
         return new ClientSession(route.Group.GroupId, answer.SessionGroup, answer.SessionIndex);
     }

@@ -35,7 +35,7 @@ internal sealed class CallTelemetry
     private readonly string _operation;
     private readonly string _keyspace;
     private readonly Activity? _span;
-    private readonly long _begin = Stopwatch.GetTimestamp();
+    private readonly long _begin = Ambient.Time.GetTimestamp();
     private string? _address;
     private int _attempts;
 
@@ -140,7 +140,7 @@ internal sealed class CallTelemetry
         if (type is not null) tags.Add("error.type", type);
         try
         {
-            if (Duration.Enabled) Duration.Record(Stopwatch.GetElapsedTime(_begin).TotalSeconds, tags);
+            if (Duration.Enabled) Duration.Record(Ambient.Time.GetElapsedTime(_begin).TotalSeconds, tags);
             if (_span is not null) EndSpan(tags, error);
         }
         catch (Exception e)

@@ -55,7 +55,7 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
         var request = await AskAsync("password", account.RequestAsync).ConfigureAwait(false);
         return account.Keep(
             await new Protocol.V1.Users.UsersClient(invoker())
-                .SignInAsync(request, deadline: DateTime.UtcNow + timeout).ResponseAsync.ConfigureAwait(false));
+                .SignInAsync(request, deadline: Ambient.UtcNow + timeout).ResponseAsync.ConfigureAwait(false));
     }
 
     /// <summary>
@@ -64,7 +64,7 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
     /// </summary>
     private static async Task<T> AskAsync<T>(string secret, Func<CancellationToken, Task<T>> source)
     {
-        using var timeLimit = new CancellationTokenSource(SourceTimeout);
+        using var timeLimit = new CancellationTokenSource(SourceTimeout, Ambient.Time);
         var token = timeLimit.Token;
         try
         {

@@ -128,7 +128,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     {
         var (headers, left) = (operation.Telemetry?.Headers, dispatcher.MillisecondsUntil(operation.Deadline, now));
         if (isBulk) (headers ??= []).Add(CallHeaders.Bulk, "1");
-        return left <= _limit.Limit.TotalMilliseconds ? new CallOptions(headers, DateTime.UtcNow.AddMilliseconds(left))
+        return left <= _limit.Limit.TotalMilliseconds ? new CallOptions(headers, Ambient.UtcNow.AddMilliseconds(left))
             : new CallOptions(headers, cancellationToken: _limit.Begin(TimeSpan.FromMilliseconds(left)));
     }
 

@@ -30,7 +30,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
     /// <summary>Returns the largest prefixes first, or null if they could not be sampled in time.</summary>
     public async Task<List<PrefixSize>?> ReadAsync(TopKeyFilter filter, CancellationToken cancellationToken)
     {
-        var deadline = Task.Delay(WaitMax, cancellationToken);
+        var deadline = Ambient.Delay(WaitMax, cancellationToken);
         while (true)
         {
             var estimate = FindOrBegin(filter);

@@ -36,7 +36,7 @@ internal sealed class Sampler(MonotonicTime started)
     {
         if (now.Nanoseconds >= Volatile.Read(ref _periodEnd)) BeginPeriod(now);
         var threshold = Volatile.Read(ref _threshold);
-        return new SystematicSampler(threshold, Random.Shared.NextInt64() & (threshold - 1));
+        return new SystematicSampler(threshold, Ambient.Random.NextInt64() & (threshold - 1));
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal sealed class Sampler(MonotonicTime started)
         var (before, allowed) = (probability, ProbabilityOf(weight, _threshold));
         if (allowed >= before) return true;
         probability = allowed;
-        return Random.Shared.NextSingle() * before < allowed;
+        return Ambient.Random.NextSingle() * before < allowed;
     }
 
     private sealed class Period

@@ -89,7 +89,7 @@ internal ref struct TransactionKeys
             use.Bytes += message.Length;
             return;
         }
-        var place = Count < _uses.Length ? Count : Random.Shared.Next(Count + 1);
+        var place = Count < _uses.Length ? Count : Ambient.Random.Next(Count + 1);
         Count++;
         if (place < _uses.Length)
             _uses[place] = new KeyUsage(_transaction.Overlaps(key, out var start)

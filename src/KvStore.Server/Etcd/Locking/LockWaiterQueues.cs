@@ -135,10 +135,10 @@ internal sealed class LockWaiterQueues(NestedCalls etcd, KeyWatches watches)
     /// <summary>Completes a transaction even if the caller has disconnected, so that its outcome is known.</summary>
     private async Task<TxnResponse> FinishAsync(TxnRequest request, RequestContext context)
     {
-        using var timeout = new CancellationTokenSource(WriteTimeout);
+        using var timeout = new CancellationTokenSource(WriteTimeout, Ambient.Time);
         try
         {
-            return await TxnAsync(request, context.With(DateTime.UtcNow + WriteTimeout, timeout.Token))
+            return await TxnAsync(request, context.With(Ambient.UtcNow + WriteTimeout, timeout.Token))
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (timeout.IsCancellationRequested && Errors.EndsCall(e))

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node.Measures;
@@ -30,12 +29,12 @@ internal sealed class MethodCounts(ApiMethod method)
     public long Begin()
     {
         Interlocked.Increment(ref _started);
-        return Stopwatch.GetTimestamp();
+        return Ambient.Time.GetTimestamp();
     }
 
     public void End(long began, StatusCode code)
     {
-        Durations.Add(Stopwatch.GetElapsedTime(began));
+        Durations.Add(Ambient.Time.GetElapsedTime(began));
         Interlocked.Increment(ref _handled[(int)code]);
     }
 

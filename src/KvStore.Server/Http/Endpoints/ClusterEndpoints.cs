@@ -101,6 +101,6 @@ internal static class ClusterEndpoints
         var headers = call.Http.Request.Headers;
         return 1 | (headers["Idempotency-Key"] is [{ Length: > 0 } key]
             ? StableHash.Compute(Encoding.UTF8.GetBytes($"{keyspace}\n{key}\n{headers["Idempotency-Sequence"]}"), 0)
-            : (ulong)Random.Shared.NextInt64());
+            : (ulong)Ambient.Random.NextInt64());
     }
 }

@@ -42,7 +42,7 @@ internal static class JobRunEndpoints
         var (run, reason) =
             await call.ReadJsonAsync(json => (JobReceipt.Read(json), json.Text("reason") ?? "")).ConfigureAwait(false);
         await EndAsync(call, run, new(), await call.BeginWriteAsync().ConfigureAwait(false),
-            (state, writes) => TableOf(call).Fail(writes, run.Id, state, reason, DateTimeOffset.UtcNow))
+            (state, writes) => TableOf(call).Fail(writes, run.Id, state, reason, Ambient.Time.GetUtcNow()))
             .ConfigureAwait(false);
         call.SendNoContent();
     }
@@ -103,5 +103,5 @@ internal static class JobRunEndpoints
     private static JobTable TableOf(HttpCall call) => new(RecipeNames.Part(call.Target.Name, "scheduler name"));
 
     private static SchedulerSource SourceOf(HttpCall call, KvClient client) =>
-        new(client, TableOf(call), TimeProvider.System);
+        new(client, TableOf(call), Ambient.Time);
 }

@@ -92,7 +92,8 @@ internal static class LockEndpoints
             var next = stream.ResponseStream.MoveNext(call.Ended);
             while (call.Http.Response.HasStarted && !next.IsCompleted)
             {
-                await ((Task)next).WaitAsync(HeartbeatInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)next).WaitAsync(HeartbeatInterval, Ambient.Time)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!next.IsCompleted)
                     await EventStream.SendAsync(call, "progress", null, _ => { }).ConfigureAwait(false);
             }

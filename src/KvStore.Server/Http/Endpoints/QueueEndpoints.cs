@@ -25,7 +25,7 @@ internal static class QueueEndpoints
 
     /// <summary>Returns the Unix millisecond at which a job with a chosen id is due.</summary>
     public static long DueOrNow(ulong? notBeforeMs) =>
-        notBeforeMs is > 0 and var due ? (long)due : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        notBeforeMs is > 0 and var due ? (long)due : Ambient.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public static async Task CountAsync(HttpCall call)
     {
@@ -37,7 +37,7 @@ internal static class QueueEndpoints
     public static async Task DescribeAsync(HttpCall call)
     {
         var status = await new QueueCounter(new ClientQueueStore(call.CreateClient()), KeysOf(call.Target.Name))
-            .CountAsync(DateTimeOffset.UtcNow, call.Ended).ConfigureAwait(false);
+            .CountAsync(Ambient.Time.GetUtcNow(), call.Ended).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteNumber("ready", status?.Ready ?? 0);

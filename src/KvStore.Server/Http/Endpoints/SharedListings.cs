@@ -27,7 +27,7 @@ internal sealed class SharedListings
     {
         lock (_queues)
         {
-            var (listing, users) = _queues.TryGetValue(key, out var known) ? known : (new(TimeProvider.System), 0);
+            var (listing, users) = _queues.TryGetValue(key, out var known) ? known : (new(Ambient.Time), 0);
             if (users + change == 0) _queues.Remove(key);
             else _queues[key] = (listing, users + change);
             return listing;

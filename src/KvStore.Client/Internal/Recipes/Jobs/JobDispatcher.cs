@@ -280,7 +280,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         }
     }
 
-    private TimeSpan Hesitation() => TimeSpan.FromMilliseconds(_hesitationMs * Random.Shared.NextDouble());
+    private TimeSpan Hesitation() => TimeSpan.FromMilliseconds(_hesitationMs * Ambient.Random.NextDouble());
 
     private void StopWatching() => Interlocked.Exchange(ref _arrivals, null)?.Dispose();
 

@@ -163,7 +163,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         {
             _pass.HasSkipped |= started.Count > 0;
         }
-        var start = _isContended && Random.Shared.Next(RunsPerOldest) != 0 ? Random.Shared.Next(fresh.Count) : 0;
+        var start = _isContended && Ambient.Random.Next(RunsPerOldest) != 0 ? Ambient.Random.Next(fresh.Count) : 0;
         fresh = [.. fresh.Skip(start), .. fresh.Take(start)];
         _candidates.AddRange(fresh);
         source.Shared?.Publish(fresh);

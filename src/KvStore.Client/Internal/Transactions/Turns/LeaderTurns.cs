@@ -44,7 +44,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
         try
         {
             call = new Kv.KvClient(calls.InvokerTo(calls.AddressFor(group, attempt: 0)))
-                .TakeTurn(request, deadline: DateTime.UtcNow + first.Run.Timeout);
+                .TakeTurn(request, deadline: Ambient.UtcNow + first.Run.Timeout);
             var grant = await ReadGrantAsync(call.ResponseStream).ConfigureAwait(false);
             _turnsLeft = grant.Contended ? UncontendedTurnsMax : _turnsLeft - 1;
             _ = ReadToEndAsync(call.ResponseStream);
