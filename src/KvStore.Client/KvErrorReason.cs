@@ -49,6 +49,8 @@ public enum KvErrorReason
     ClusterVersionTooLow = 13,
     /// <summary>The write's client session was opened in another group, for example before its range moved.</summary>
     SessionElsewhere = 14,
+    /// <summary>An unexpected exception on a node failed the request. A retry would probably fail too.</summary>
+    InternalError = 15,
     /// <summary>An idempotency key of the HTTP API was already used for a different request.</summary>
     IdempotencyKeyReused = 30,
     /// <summary>A request with an idempotency key was executed, but its large result is no longer available.</summary>
