@@ -103,6 +103,29 @@ public sealed class LogMemoryTests
         Assert.InRange(unwrittenMax / PageBytes, 1, MemoryPages / 2);
     }
 
+    [Fact]
+    public void A_reclaim_step_scans_no_page_that_could_be_evicted_meanwhile()
+    {
+        using var twins = new StoreTwins("faster");
+        twins.FileSystem.CreateDirectory(twins.Directory);
+        var factory = new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options);
+        using var store = (FasterRecordStore)factory.Open(twins.Directory);
+        store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0), new byte[RecordBytes]);
+        using var checkpointed = new SemaphoreSlim(0);
+        Assert.True(store.BeginCheckpoint(default, _ => checkpointed.Release()));
+        checkpointed.Wait();
+        Assert.NotEqual(0, store.ResidentBytes);
+
+        List<long> resident = [];
+        store.Reclaim(store.LogEnd, (in RecordId _, ReadOnlySpan<byte> _) =>
+        {
+            resident.Add(store.ResidentBytes);
+            return false;
+        });
+
+        Assert.Equal([0L], resident);
+    }
+
     [LinuxFact("madvise")]
     public void A_closed_store_returns_its_pages_to_the_operating_system()
     {

@@ -27,15 +27,23 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
     public override bool SingleReader(ref RecordId key, ref int input, ref SpanByte value, ref byte[]? dst,
         ref ReadInfo readInfo)
     {
-        dst = StoredRecord.Copy(Bytes(ref value));
+        dst = CopyFromPage(ref value);
         return true;
     }
 
     public override bool ConcurrentReader(ref RecordId key, ref int input, ref SpanByte value, ref byte[]? dst,
         ref ReadInfo readInfo)
     {
-        dst = StoredRecord.Copy(Bytes(ref value));
+        dst = CopyFromPage(ref value);
         return true;
+    }
+
+    private static byte[] CopyFromPage(ref SpanByte value)
+    {
+        var copy = StoredRecord.Copy(Bytes(ref value));
+        // FASTER leaves its epoch with a plain store, which an ARM processor could perform before the copy's loads.
+        Volatile.ReadBarrier();
+        return copy;
     }
 
     /// <summary>
@@ -61,6 +69,10 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
 
         public long GetHashCode64(ref RecordId key)
         {
+            // A lookup calls this method after it has announced its epoch, and before it reads the log's head address.
+            // FASTER lacks this fence, without which an eviction could free a page that the lookup is about to read
+            // (docs/internals/decisions/record-store.md).
+            Interlocked.MemoryBarrier();
             var stream = key.Incarnation.Value * 0xD6E8FEB86659FD93UL + key.Sub * 0xC2B2AE3D27D4EB4FUL;
             var place = key.Revision.Value / RevisionsPerBucket + stream;
             var tag = (key.Revision.Value + stream) * 0x9E3779B97F4A7C15UL;

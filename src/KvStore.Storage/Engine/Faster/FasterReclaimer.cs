@@ -35,7 +35,11 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, Faster
     {
         var fileEnd = (store.Log.BeginAddress / options.SegmentBytes + 1) * options.SegmentBytes;
         var knownCorruption = device.FailedReads.LastCorruption;
-        if (FindEnd(Math.Min(until, fileEnd), isLive) is not { } end) return null;
+        until = Math.Min(until, fileEnd);
+        // Evict this part of the log first, so that the scans read it from the disk. FASTER's scan has no fence after
+        // it has announced its epoch, so a concurrent eviction could clear a page under it and make it skip records.
+        store.Log.ShiftHeadAddress(until, wait: false);
+        if (FindEnd(until, isLive) is not { } end) return null;
         device.FailedReads.RequireNoneSince(knownCorruption);
         var droppedBytes = Compact(end, isLive);
         // Move the log's start to the end of the step explicitly, because FASTER's compaction stops after the last
