@@ -103,6 +103,8 @@ internal sealed class NodeRuntime
             group => View.FindApplier(group), ReplicaRemoved, logger);
 
         LeaseTrust = new LeaseReadSwitch(options.LeaseReads);
+        var promiseLimit = new PromiseLimit(options, services.FileSystem, time.Now, logger);
+        _background.AddTimer(promiseLimit.LowerWhenDue);
         CallWorkers = new CallWorkers(options.ReplicaLoops, (all, number) =>
             new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure, all, number));
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
@@ -164,7 +166,7 @@ internal sealed class NodeRuntime
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
         Factory = new ReplicaFactory(options, services, directory, wal, Registry, Workers, Membership, removal,
-            Outdated, _background, room, random, logger);
+            Outdated, _background, room, promiseLimit.Earlier, random, logger);
         var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
         Forwarder = new Forwarder(Registry, RoundTrips, services, failure);
@@ -190,7 +192,7 @@ internal sealed class NodeRuntime
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
-                LockWaits = LockWaits, CpuTimePerCore = services.CpuTimePerCore,
+                LockWaits = LockWaits, CpuTimePerCore = services.CpuTimePerCore, PromiseLimit = promiseLimit,
                 CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
                     new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),
             });

@@ -30,6 +30,10 @@ public sealed record RaftInitialState
     /// </summary>
     public required IReadOnlyList<Entry> Entries { get; init; }
     public required ILogSource Log { get; init; }
+    /// <summary>
+    /// The longest <see cref="VoterPromise"/> that the replica may have sent before this start, under other settings.
+    /// </summary>
+    public TimeSpan EarlierPromise { get; init; }
     /// <summary>Extra time added to the first election timeout, so that a preferred replica is elected first.</summary>
     public TimeSpan FirstTimeoutExtra { get; init; }
 }

@@ -53,6 +53,9 @@ public sealed class RaftMessage
     /// </summary>
     public ulong ClockMicroseconds { get; init; }
 
+    /// <summary>In a heartbeat response, the sender's promise. The host may shorten it.</summary>
+    public VoterPromise Promise { get; init; }
+
     /// <summary>In ReadIndex, the proof of leadership that the requester accepts.</summary>
     public ReadConfirmationMode Proof { get; init; }
 

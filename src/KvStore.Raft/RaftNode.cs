@@ -17,7 +17,7 @@ public sealed class RaftNode
     /// <param name="start">The durable state. All configuration changes after
     /// <see cref="RaftInitialState.SnapshotIndex"/> take effect, whether or not they have been applied.</param>
     /// <param name="now">The start time. The replica grants no vote for <see cref="RaftOptions.ElectionTimeoutMin"/>
-    /// after this time.</param>
+    /// after this time, or for <see cref="RaftInitialState.EarlierPromise"/> if that is longer.</param>
     public RaftNode(RaftOptions options, RaftInitialState start, MonotonicTime now) =>
         _replica = new Replica(options, start, now);
 

@@ -32,6 +32,7 @@ internal sealed class Replica
         // The seed includes the start time, so that a restarted replica does not repeat its random numbers.
         _random = new SplitMix64(options.Seed ^ (ulong)now.Nanoseconds * 0x9E3779B97F4A7C15);
         Voter = new Voter(this);
+        Voter.PromiseUntil(now + start.EarlierPromise);
         Reads = new ForwardedReads(this, _random.Next());
         Role = new Follower(this);
         ResetElectionTimer();

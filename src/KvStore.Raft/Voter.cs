@@ -12,6 +12,9 @@ internal sealed class Voter(Replica replica)
     /// </summary>
     public MonotonicTime NotBefore { get; private set; } = replica.Now + replica.Options.ElectionTimeoutMin;
 
+    /// <summary>The promise that this replica reports in its heartbeat responses.</summary>
+    public VoterPromise Reported { get; } = VoterPromise.Of(replica.Options);
+
     public void Promise() => PromiseUntil(replica.Now + replica.Options.ElectionTimeoutMin);
 
     public void PromiseUntil(MonotonicTime time)

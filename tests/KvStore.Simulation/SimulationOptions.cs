@@ -53,6 +53,9 @@ public sealed record SimulationOptions
     /// </summary>
     public bool Encrypts { get; init; }
 
+    /// <summary>Whether each start of a node has other settings (see <see cref="Running.MixedSettings"/>).</summary>
+    public bool MixesSettings { get; init; }
+
     /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
     public bool Upgrades { get; init; }
 

@@ -72,6 +72,8 @@ simulate 2 --paged-index --from 201 --seconds 40
 simulate 2 --paged-index --move-ranges --from 211 --seconds 15
 simulate 2 --encryption --from 301 --seconds 30 --clients 4
 simulate 1 --encryption --paged-index --from 311 --seconds 15 --workload compression --clients 4 --faults power,crash-at-disk-operation,damage,bit-flip
+simulate 3 --mixed-settings --from 401 --seconds 20 --clients 4
+simulate 1 --mixed-settings --move-ranges --from 411 --seconds 15 --workload cross-bank
 simulate 2 --regions --move-ranges --from 81 --seconds 15
 simulate 2 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross

@@ -29,6 +29,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <summary>Whether lease reads are allowed. They are disabled when a replica detects a faulty clock.</summary>
     public required LeaseReadSwitch LeaseTrust { get; init; }
 
+    public required PromiseLimit PromiseLimit { get; init; }
+
     public required Transport.RoundTrips RoundTrips { get; init; }
 
     /// <summary>Logs leader changes.</summary>

@@ -38,6 +38,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             }
             if (kind == MessageKind.HeartbeatResponse)
             {
+                message.PromiseUs = Math.Min(message.PromiseUs, services.PromiseLimit.MicrosecondsAt(services.Map()));
                 message.GroupsLed = (uint)services.Led.Count();
                 message.CpuPercent = (uint)Math.Ceiling(100 * replica.Utilization.Cpu);
                 message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp;

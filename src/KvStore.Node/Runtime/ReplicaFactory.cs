@@ -25,7 +25,7 @@ namespace KvStore.Node.Runtime;
 internal sealed class ReplicaFactory(
     NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, ReplicaRegistry registry,
     ReplicaWorkers workers, NodeMembership membership, ReplicaRemoval removal, OutdatedReplicas outdated,
-    BackgroundWorker background, DiskSpaceGuard room, SeededRandom random, ILogger logger)
+    BackgroundWorker background, DiskSpaceGuard room, TimeSpan earlierPromise, SeededRandom random, ILogger logger)
 {
     /// <summary>Registers a replica that was found on disk. Call it before the workers start.</summary>
     public void AddRecovered(RecoveredReplica recovered)
@@ -51,7 +51,8 @@ internal sealed class ReplicaFactory(
                 services.FileSystem, directory.Group(group), services.RecordStoresOf(group), logger);
             machine = new GroupStateMachine(group, store, state);
         }
-        Run(group, new ReplicaId(state.ReplicaId), store, machine, Recovery.Start(recovered, machine.Configuration));
+        Run(group, new ReplicaId(state.ReplicaId), store, machine,
+            Recovery.Start(recovered, machine.Configuration) with { EarlierPromise = earlierPromise });
         if (machine.Map is { } map) registry.Publish(map);
     }
 

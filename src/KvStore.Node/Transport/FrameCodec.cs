@@ -28,6 +28,8 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockUs = message.ClockMicroseconds,
+            PromiseUs = message.Promise.Microseconds,
+            ClockDriftPpm = message.Promise.DriftPartsPerMillion,
             AcceptsLease = message.Proof == ReadConfirmationMode.Lease,
         };
         if (message.Configuration is { } configuration)
@@ -56,6 +58,7 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockMicroseconds = message.ClockUs,
+            Promise = new VoterPromise(message.PromiseUs, message.ClockDriftPpm),
             Proof = message.AcceptsLease ? ReadConfirmationMode.Lease : ReadConfirmationMode.Quorum,
             Configuration = message.Configuration is { } configuration
                 ? ConfigurationCodec.FromRecord(configuration) : null,

@@ -64,11 +64,17 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
     /// <summary>The newest heartbeat round that the replica answered.</summary>
     public ulong Round { get; private set; }
 
-    /// <summary>
-    /// The time at which <see cref="Round"/> was sent, on the leader's clock. The replica grants no vote for at least
-    /// the minimum election timeout after this time.
-    /// </summary>
+    /// <summary>The time at which <see cref="Round"/> was sent, on the leader's clock.</summary>
     public MonotonicTime RoundSent { get; private set; } = new(long.MinValue / 2);
+
+    /// <summary>The promise in the replica's last heartbeat response.</summary>
+    public VoterPromise Promise { get; set; }
+
+    /// <summary>
+    /// The time on the leader's clock before which the replica certainly grants no vote. It never decreases, because
+    /// the replica keeps a promise even if it restarts with a shorter one.
+    /// </summary>
+    public MonotonicTime LeaseUntil { get; private set; } = new(long.MinValue / 2);
 
     public InFlightAppends InFlight { get; } = new();
 
@@ -151,6 +157,11 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
         if (round <= Round) return;
         Round = round;
         RoundSent = sent;
+    }
+
+    public void ExtendLease(MonotonicTime until)
+    {
+        if (until > LeaseUntil) LeaseUntil = until;
     }
 
     /// <summary>

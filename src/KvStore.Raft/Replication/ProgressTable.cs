@@ -58,6 +58,9 @@ internal sealed class ProgressTable(ReplicaId self)
     /// <summary>Returns the latest time T such that a quorum has acknowledged heartbeats sent at or after T.</summary>
     public MonotonicTime QuorumRoundSent() => new(Math.Min(OfRoundSent(_voters), OfRoundSent(_outgoing)));
 
+    /// <summary>Returns the latest time before which a quorum certainly grants no vote.</summary>
+    public MonotonicTime QuorumLeaseUntil() => new(Math.Min(OfLeaseUntil(_voters), OfLeaseUntil(_outgoing)));
+
     /// <summary>Returns the latest time T such that the leader has heard from a quorum at or after T.</summary>
     public MonotonicTime QuorumContact() => new(Math.Min(OfContact(_voters), OfContact(_outgoing)));
 
@@ -79,6 +82,13 @@ internal sealed class ProgressTable(ReplicaId self)
     {
         Span<long> values = voters.Length <= StackVotersMax ? stackalloc long[voters.Length] : new long[voters.Length];
         for (var i = 0; i < voters.Length; i++) values[i] = voters[i].RoundSent.Nanoseconds;
+        return Quorum.MajorityReaches(values);
+    }
+
+    private static long OfLeaseUntil(Progress[] voters)
+    {
+        Span<long> values = voters.Length <= StackVotersMax ? stackalloc long[voters.Length] : new long[voters.Length];
+        for (var i = 0; i < voters.Length; i++) values[i] = voters[i].LeaseUntil.Nanoseconds;
         return Quorum.MajorityReaches(values);
     }
 

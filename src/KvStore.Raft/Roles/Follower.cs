@@ -100,7 +100,7 @@ internal sealed class Follower(Replica replica) : Role(replica)
         if (message.Round == 0) return;
         // Respond without waiting for the term to be synced, because a heartbeat response confirms no vote and no
         // entry. The response does promise the leader that this replica will not vote for an election timeout. That
-        // promise holds after a crash too, because a restarted replica refuses all votes for an election timeout.
+        // promise holds after a crash too, because a restarted replica refuses all votes for as long as it promised.
         Replica.Outbox.Send(new RaftMessage
         {
             Kind = MessageKind.HeartbeatResponse,
@@ -109,6 +109,7 @@ internal sealed class Follower(Replica replica) : Role(replica)
             Term = Replica.Term,
             Round = message.Round,
             ClockMicroseconds = Replica.ClockMicroseconds,
+            Promise = Replica.Voter.Reported,
         });
     }
 

@@ -14,11 +14,8 @@ internal sealed class Leader(Replica replica) : Role(replica)
     private readonly LeadershipTransfer _transfer = new();
     private readonly AppendSender _appender = new(replica);
     private readonly LogIndex _termStart = replica.Log.Last.Next;
-    /// <summary>
-    /// The lease duration, measured from the send time of a heartbeat round that a quorum acknowledged.
-    /// </summary>
-    private readonly TimeSpan _leaseTime = LeaseTimeOf(replica.Options);
-    private MonotonicTime _heartbeatDue = replica.Now;
+    private readonly TimeSpan _ownLeaseTime = replica.Voter.Reported.LeaseTimeFor(replica.Voter.Reported);
+    private MonotonicTime _lastRound = replica.Now;
     private MonotonicTime _lastTick = replica.Now;
     private MonotonicTime _stepDownNotBefore = replica.Now;
     private bool _unsent;
@@ -82,7 +79,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
                 return;
             }
         }
-        if (now >= _heartbeatDue) StartRound();
+        if (now >= _lastRound + HeartbeatInterval()) StartRound();
         if (_hasUnsentCommit) _unsent = _mustSendCommit = true;
     }
 
@@ -168,11 +165,21 @@ internal sealed class Leader(Replica replica) : Role(replica)
             || _progress.Own is not { } own)
             return null;
         own.SetOwn(Log.Persisted, _rounds.Newest, now > Replica.Now ? now : Replica.Now);
-        return new LeaderLease(Replica.Term, _progress.QuorumRoundSent() + _leaseTime);
+        own.ExtendLease(own.RoundSent + _ownLeaseTime);
+        return new LeaderLease(Replica.Term, _progress.QuorumLeaseUntil());
     }
 
-    private static TimeSpan LeaseTimeOf(RaftOptions options) =>
-        options.ElectionTimeoutMin * (1 - options.ClockDriftMax);
+    /// <summary>
+    /// Returns the configured interval, or half of the shortest promise if that is less. A follower with a shorter
+    /// election timeout would otherwise start elections between the heartbeats.
+    /// </summary>
+    private TimeSpan HeartbeatInterval()
+    {
+        var interval = Replica.Options.HeartbeatInterval;
+        foreach (var progress in _progress.Others)
+            if (progress.Promise.Duration / 2 is { Ticks: > 0 } half && half < interval) interval = half;
+        return interval;
+    }
 
     public override void OnPersisted()
     {
@@ -234,6 +241,8 @@ internal sealed class Leader(Replica replica) : Role(replica)
         if (message.ClockMicroseconds != 0) Replica.Clocks.Note(message.From, message.ClockMicroseconds, sent);
         progress.Contact = Replica.Now;
         progress.AnsweredRound(message.Round, sent);
+        progress.Promise = message.Promise;
+        progress.ExtendLease(sent + message.Promise.LeaseTimeFor(Replica.Voter.Reported));
         progress.IsProbing = false;
         if (progress.Match < Log.Last)
         {
@@ -263,7 +272,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
     {
         var round = ++Replica.RoundsStarted;
         _rounds.Add(round, Replica.Now, Replica.Options.ElectionTimeoutMin);
-        _heartbeatDue = Replica.Now + Replica.Options.HeartbeatInterval;
+        _lastRound = Replica.Now;
         UpdateOwn();
         if (HasCommittedInTerm) _reads.Start(round, Log.Commit);
         foreach (var progress in _progress.Others) _appender.SendHeartbeat(progress, round);

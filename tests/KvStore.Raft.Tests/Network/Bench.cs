@@ -111,6 +111,7 @@ internal sealed class Bench
         {
             Kind = kind, From = new ReplicaId(from), To = Replica.Id, Term = new Term(term),
             Index = new LogIndex(index), Round = round, Reject = reject, HintIndex = new LogIndex(hint),
+            Promise = kind == MessageKind.HeartbeatResponse ? VoterPromise.Of(Replica.Options) : default,
         };
 
     private RaftMessage Request(MessageKind kind, ulong term, ulong last, ulong lastTerm, ulong from, bool transfer) =>

@@ -66,6 +66,8 @@ internal static class SimulateCommand
             "Gives the nodes a tiny index budget, and also flips bits in their index pages"),
         EncryptionOption = Line.Flag("--encryption",
             "Encrypts the files, changes the keys at most starts, and rewrites the files meanwhile"),
+        MixedSettingsOption = Line.Flag("--mixed-settings",
+            "Gives each start of a node other timeouts, clock settings and limits"),
         UpgradeOption = Line.Flag("--upgrade",
             "Starts at the previous cluster version, and raises it during the faults"),
         ForwardOption = Line.Flag("--forward",
@@ -165,6 +167,7 @@ internal static class SimulateCommand
             HasSpareNodes = parsed.GetValue(SpareNodesOption), ChangesPolicies = parsed.GetValue(PoliciesOption),
             MovesRanges = parsed.GetValue(MoveRangesOption) || parsed.GetValue(PoliciesOption),
             Encrypts = parsed.GetValue(EncryptionOption), Forwards = parsed.GetValue(ForwardOption),
+            MixesSettings = parsed.GetValue(MixedSettingsOption),
             PagesIndex = parsed.GetValue(PagedIndexOption), Upgrades = parsed.GetValue(UpgradeOption),
             HasRegions = parsed.GetValue(RegionsOption) || parsed.GetValue(PoliciesOption),
         };

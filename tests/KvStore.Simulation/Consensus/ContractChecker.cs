@@ -12,6 +12,7 @@ internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedRe
     private readonly Dictionary<(Term Term, ReplicaId Voter), ReplicaId> _votes = [];
     private readonly Dictionary<LogIndex, Configuration> _configurations = [];
     private readonly Dictionary<ReplicaId, (Term Term, LogIndex Commit)> _commits = [];
+    private readonly Dictionary<ReplicaId, MonotonicTime> _promisedUntil = [];
     private readonly HashSet<Term> _elections = [];
     private readonly Dictionary<(ReplicaId From, ReplicaId To), long> _unansweredBytes = [];
 
@@ -30,6 +31,12 @@ internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedRe
             case MessageKind.RequestPreVoteResponse when !message.Reject:
                 Check.That(now >= from.StartedAt + from.Options.ElectionTimeoutMin,
                     $"replica {from.Id} grants a pre-vote {now - from.StartedAt} after its start: it may have promised a leader not to");
+                Check.That(now >= _promisedUntil.GetValueOrDefault(from.Id),
+                    $"replica {from.Id} grants a pre-vote before its promise to a leader has expired");
+                break;
+            case MessageKind.HeartbeatResponse:
+                if (now + message.Promise.Duration is var until && until > _promisedUntil.GetValueOrDefault(from.Id))
+                    _promisedUntil[from.Id] = until;
                 break;
             case MessageKind.AppendEntriesResponse when !message.Reject:
                 Check.That(from.Disk.Last >= message.Index,

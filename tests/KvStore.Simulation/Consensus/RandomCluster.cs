@@ -51,7 +51,7 @@ internal sealed class RandomCluster
                 CommittedBytesPerReadyMax = _random.Next(40, 1000),
             };
             _replicas[id] =
-                new SimulatedReplica(options, i <= faults.Voters ? initial : Configuration.Empty, Local(id));
+                new SimulatedReplica(Vary(options), i <= faults.Voters ? initial : Configuration.Empty, Local(id));
         }
         Checker = new SafetyChecker(_replicas.Values);
         _contract = new ContractChecker(_replicas);
@@ -183,7 +183,22 @@ internal sealed class RandomCluster
         _contract.Lost(id);
     }
 
-    private void Restart(ReplicaId id) => _replicas[id].Restart(Local(id));
+    private void Restart(ReplicaId id)
+    {
+        _replicas[id].Reconfigure(Vary(_replicas[id].Options));
+        _replicas[id].Restart(Local(id));
+    }
+
+    private RaftOptions Vary(RaftOptions options)
+    {
+        if (!_faults.MixesSettings) return options;
+        var election = TimeSpan.FromMilliseconds(150 << _random.Next(4));
+        return options with
+        {
+            HeartbeatInterval = election / _random.Next(3, 8), ElectionTimeoutMin = election,
+            ElectionTimeoutMax = election * 1.5, ClockDriftMax = 0.05 * _random.Next(1, 4),
+        };
+    }
 
     private void Won(SimulatedReplica leader)
     {

@@ -17,6 +17,9 @@ internal sealed record RandomFaults
     /// </summary>
     public double Drift { get; init; } = 0.02;
 
+    /// <summary>Whether each start of a replica has other election timeouts and another bound on clock drift.</summary>
+    public bool MixesSettings { get; init; }
+
     public double Loss { get; init; } = 0.05;
     public double Duplicate { get; init; } = 0.05;
     public TimeSpan DelayMax { get; init; } = TimeSpan.FromMilliseconds(20);
@@ -111,6 +114,12 @@ internal sealed record RandomFaults
             DelayMax = TimeSpan.FromMilliseconds(1), LongDelay = 0, Loss = 0, Duplicate = 0, Crash = 0, Pause = 0,
             Partition = 0, PartitionEnd = 0.001, IsolateLeader = 0.0008, Transfer = 0.0001, SyncPerStep = 1,
             Propose = 0.2,
+        },
+        ["settings"] = new()
+        {
+            MixesSettings = true, Spares = 2, ChangeMembers = 0.005, Propose = 0.1, Loss = 0.01, Pause = 0,
+            Crash = 0.002, RestartAfterMax = TimeSpan.FromMilliseconds(20), IsolateLeader = 0.004, Partition = 0,
+            PartitionEnd = 0.005, SyncPerStep = 0.9,
         },
         ["majority"] = new()
         {

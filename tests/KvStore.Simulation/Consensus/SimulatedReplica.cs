@@ -10,7 +10,8 @@ namespace KvStore.Simulation.Consensus;
 internal sealed class SimulatedReplica
 {
     private readonly Queue<Ready> _unsynced = new();
-    private readonly RaftOptions _options;
+    private RaftOptions _options;
+    private TimeSpan _earlierPromise;
     private HardState _durableState;
     private Configuration _snapshotConfiguration;
 
@@ -103,6 +104,13 @@ internal sealed class SimulatedReplica
         Node = Create(now);
     }
 
+    /// <summary>Changes the settings of the next start. The replica must be down.</summary>
+    public void Reconfigure(RaftOptions options)
+    {
+        if (_options.ElectionTimeoutMin > _earlierPromise) _earlierPromise = _options.ElectionTimeoutMin;
+        _options = options;
+    }
+
     /// <summary>Restarts the replica with the given hard state and log entries.</summary>
     public void Boot(HardState state, IReadOnlyList<Entry> entries, MonotonicTime now)
     {
@@ -154,6 +162,7 @@ internal sealed class SimulatedReplica
             Applied = Disk.Start,
             Entries = [.. Disk.Entries],
             Log = Disk,
+            EarlierPromise = _earlierPromise,
         }, now);
     }
 }

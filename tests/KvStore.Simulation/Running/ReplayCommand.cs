@@ -24,6 +24,7 @@ internal static class ReplayCommand
         if (options.ChangesPolicies) text.Append(" --policies");
         if (options.PagesIndex) text.Append(" --paged-index");
         if (options.Encrypts) text.Append(" --encryption");
+        if (options.MixesSettings) text.Append(" --mixed-settings");
         if (options.Upgrades) text.Append(" --upgrade");
         if (options.Forwards) text.Append(" --forward");
         return text.ToString();

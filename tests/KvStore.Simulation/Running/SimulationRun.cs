@@ -49,6 +49,7 @@ internal sealed class SimulationRun : IDisposable
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
             PagesIndex = options.PagesIndex, SweepsSlowly = reclaims, Compression = compresses ? new() : null,
             CachesRecords = seed % 2 == 1,
+            ConfigureStart = options.MixesSettings ? new MixedSettings(seed).Vary : null,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         if (options.ChangesPolicies) _policies = new RandomPolicies(this);

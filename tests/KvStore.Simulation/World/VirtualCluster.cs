@@ -107,6 +107,9 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Adjusts the options that <see cref="OptionsOf"/> returns for every node.</summary>
     public Func<NodeOptions, NodeOptions>? Configure { get; set; }
 
+    /// <summary>Adjusts the options of a single start of a node, after all other adjustments.</summary>
+    public Func<NodeOptions, NodeOptions>? ConfigureStart { get; init; }
+
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
     public bool PagesIndex { get; init; }
 

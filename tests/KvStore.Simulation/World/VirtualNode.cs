@@ -87,6 +87,7 @@ internal sealed class VirtualNode
         Life = new NodeLife(this);
         var options = _cluster.OptionsOf(Id) with { CompressesLogFiles = _cluster.Compression is not null };
         options = Configure?.Invoke(options) ?? options;
+        options = _cluster.ConfigureStart?.Invoke(options) ?? options;
         var disk = Files(new LifeDisk(Disk, Life));
         disk = Keys?.Open(disk, options.DataDirectory) ?? disk;
         var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)

@@ -1,0 +1,152 @@
+using KvStore.Node.Startup;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.Node.Tests.Cluster;
+
+/// <summary>Reads stay linearizable while the nodes have different election timeouts or releases.</summary>
+public sealed class MixedTimeoutTests : IDisposable
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1), Usual = Second / 2, Raised = 4 * Second;
+
+    private readonly VirtualCluster _cluster = new(seed: 1);
+    private RangeDescriptor _range = null!;
+
+    private VirtualNode Leader => _cluster.Nodes[0];
+    private IEnumerable<VirtualNode> Voters => _cluster.Nodes.Skip(1);
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact]
+    public void A_leader_with_raised_timeouts_serves_no_stale_read()
+    {
+        Start(voters: Usual);
+        Assert.True(ReadsAlone());
+
+        IsolateLeader();
+        Overwrite();
+
+        Assert.False(ReadsAlone());
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    public void Voters_that_restart_with_lower_timeouts_keep_their_promises(int restarts, bool isFileCorrupt)
+    {
+        Start(voters: Raised);
+        IsolateLeader();
+        for (var i = 0; i < restarts; i++)
+        {
+            RestartVoters(voter =>
+            {
+                if (isFileCorrupt) DurableFile.Write(voter.Disk, DirectoryOf(voter), "PROMISE", "corrupt"u8);
+            });
+            _cluster.RunFor(Usual);
+        }
+        Assert.True(ReadsAlone());
+
+        Overwrite();
+
+        Assert.False(ReadsAlone());
+    }
+
+    [Fact]
+    public void Lowered_timeouts_apply_to_later_restarts()
+    {
+        Start(voters: Raised);
+        IsolateLeader();
+        RestartVoters();
+        Overwrite();
+        _cluster.RunFor(Second);
+
+        RestartVoters();
+
+        _cluster.RunUntil(() => Voters.Any(voter => voter.Node.Leads(_range.Group)), Raised / 2);
+    }
+
+    [Fact]
+    public void Before_the_upgrade_voters_promise_only_what_an_earlier_release_honours()
+    {
+        _cluster.Configure = options => options with { FirstClusterVersionMax = 7 };
+        Start(voters: Raised);
+        Assert.True(ReadsAlone());
+
+        IsolateLeader();
+        // An earlier release ignores the file.
+        RestartVoters(voter => voter.Disk.DeleteFile($"{DirectoryOf(voter)}/PROMISE"));
+        Overwrite();
+
+        Assert.False(ReadsAlone());
+    }
+
+    [Fact]
+    public void Beside_voters_of_an_earlier_release_every_read_asks_a_quorum()
+    {
+        _cluster.Network.Filter = (_, _, frame) =>
+        {
+            foreach (var message in frame.Messages) (message.PromiseUs, message.ClockDriftPpm) = (0, 0);
+            return true;
+        };
+        Start(voters: Usual);
+
+        Assert.False(ReadsAlone());
+        Assert.Equal("red", _cluster.Get("apple", at: Leader));
+        Assert.Equal("red", _cluster.Get("apple", ReadConsistency.Follower, at: Voters.First()));
+    }
+
+    [Fact]
+    public void No_leader_relies_on_the_clocks_of_voters_without_lease_reads()
+    {
+        _cluster.Configure = options => options with { LeaseReads = options.Id == Leader.Id };
+        Start(voters: Usual);
+
+        Assert.False(ReadsAlone());
+        Assert.Equal("red", _cluster.Get("apple", at: Leader));
+    }
+
+    private void Start(TimeSpan voters)
+    {
+        foreach (var node in _cluster.Nodes) Start(node, node == Leader ? Raised : voters);
+        _cluster.WaitUntilReady();
+        _cluster.PutUntilAcknowledged("apple", "red");
+        _range = _cluster.RangeOf("apple");
+        if (_cluster.WaitForLeaderOf(_range.Group) is var first && first != Leader)
+            Assert.True(first.Node.TransferLeadership(_range.Group, Leader.Id));
+        _cluster.RunUntil(() => Leader.Node.Leads(_range.Group), Raised);
+        _cluster.RunFor(Usual);
+        Assert.True(Leader.Node.Leads(_range.Group));
+    }
+
+    private static void Start(VirtualNode node, TimeSpan timeout)
+    {
+        node.Configure = options => options with { ElectionTimeoutMin = timeout, ElectionTimeoutMax = 2 * timeout };
+        node.Start();
+    }
+
+    private void RestartVoters(Action<VirtualNode>? whileDown = null)
+    {
+        foreach (var voter in Voters)
+        {
+            voter.Crash();
+            whileDown?.Invoke(voter);
+            Start(voter, Usual);
+        }
+    }
+
+    private string DirectoryOf(VirtualNode node) => _cluster.OptionsOf(node.Id).DataDirectory;
+
+    private void IsolateLeader() => _cluster.Network.Isolate(Leader.Id, _cluster.Nodes.Select(node => node.Id));
+
+    private void Overwrite()
+    {
+        _cluster.RunUntil(() => Voters.Any(voter => voter.Node.Leads(_range.Group)), 15 * Second);
+        _cluster.PutUntilAcknowledged("apple", "green");
+    }
+
+    /// <summary>A lease read completes synchronously, without any message to other nodes.</summary>
+    private bool ReadsAlone() => Leader.Node.Reads.GetAsync(
+        new GetQuery(new RangeRoute(_range.Id, _range.Epoch), "apple"u8.ToArray(), ReadConsistency.Linearizable,
+            default, null), CancellationToken.None).IsCompletedSuccessfully;
+}
