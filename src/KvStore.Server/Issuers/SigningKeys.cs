@@ -75,8 +75,8 @@ internal static class SigningKeys
     private static bool IsUsable(JsonWebKey key) => key.Use is null or "sig"
         && (key.KeyOps.Count == 0 || key.KeyOps.Contains("verify"))
         && (key.Alg is null || Algorithms.Contains(key.Alg))
-        && key is { Kty: "RSA", N: not null, E: not null, KeySize: >= RsaBitsMin }
-            or { Kty: "EC", Crv: "P-256" or "P-384" or "P-521", X: not null, Y: not null };
+        && key is { Kty: "RSA", N: not null, E.Length: > 0, KeySize: >= RsaBitsMin }
+            or { Kty: "EC", Crv: "P-256" or "P-384" or "P-521", X.Length: > 0, Y.Length: > 0 };
 
     private static SigningKeyRecord RecordOf(JsonWebKey key) => new()
     {

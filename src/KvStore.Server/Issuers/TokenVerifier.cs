@@ -87,8 +87,9 @@ internal static class TokenVerifier
             var jwt = new JsonWebToken(text);
             if (jwt.IsEncrypted) return null;
             // The library converts these members on first use, so read them where a failure is caught.
-            _ = (jwt.Alg, jwt.Kid, jwt.Typ, jwt.Issuer, jwt.ValidFrom, jwt.ValidTo);
-            return jwt;
+            _ = (jwt.ValidFrom, jwt.ValidTo);
+            // It returns an empty text for a member that is absent, but null for a member that is null.
+            return jwt is { Alg: not null, Kid: not null, Typ: not null, Issuer: not null } ? jwt : null;
         }
         catch (Exception e) when (e is ArgumentException or FormatException or JsonException or OverflowException
             or InvalidOperationException)

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text;
@@ -114,6 +115,20 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
         var expired = await Assert.ThrowsAsync<KvPermissionDeniedException>(
             () => KvClient.ConnectAsync(cluster.Users.Homes[0].Options.ClientAddress, options));
         Assert.Equal(KvErrorReason.TokenLifetime, expired.Reason);
+    }
+
+    [Theory]
+    [InlineData("alg", """{"alg":null}""", "")]
+    [InlineData("kid", """{"alg":"ES256","kid":null}""", "")]
+    [InlineData("typ", """{"alg":"ES256","typ":null}""", "")]
+    [InlineData("iss", """{"alg":"ES256"}""", ""","iss":null""")]
+    public async Task A_token_with_a_null_member_is_refused(string name, string header, string lastClaim)
+    {
+        var issuer = await TrustAsync($"null-{name}");
+        var claims = $$"""{"iss":"{{issuer.Url}}","exp":9000000000{{lastClaim}}}""";
+        var token = string.Join('.', new[] { header, claims, "signature" }
+            .Select(part => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(part))));
+        (await cluster.Connect(null).GetAsync("keys/a", Bearer(token))).Expect(401, "TOKEN_MALFORMED");
     }
 
     [Fact]

@@ -101,6 +101,7 @@ public sealed class TokenVerifierTests
     [Theory]
     [InlineData("""{"kty": "RSA", "n": "not base64!", "e": "AQAB"}""")]
     [InlineData("""{"kty": "EC", "kid": {}}""")]
+    [InlineData("""{"kty": "EC", "crv": "P-256", "x": "", "y": "AA"}""")]
     [InlineData("7")]
     public void A_malformed_key_does_not_hide_the_other_keys(string key) => Assert.Equal("one",
         Assert.Single(SigningKeys.Parse(Issuer.KeySet.Replace("[", $"[{key},", StringComparison.Ordinal))).Kid);
