@@ -18,6 +18,7 @@ internal static class IndexValues
 
     private const ulong SignBit = 1UL << 63;
     private const int UuidBytes = 16;
+    private const string Ellipsis = "…";
 
     /// <summary>Encodes one value, or one element of an array. Returns null if it lacks the field's type.</summary>
     public static byte[]? Encode(IndexField field, ReadOnlySpan<byte> json) =>
@@ -51,13 +52,16 @@ internal static class IndexValues
         _ => "",
     };
 
-    /// <summary>Decodes the first values of an entry's key as a JSON array, for messages.</summary>
+    /// <summary>
+    /// Decodes the first values of an entry's key as a JSON array, for messages. If the key is truncated or malformed,
+    /// the last element is a text that ends with an ellipsis.
+    /// </summary>
     public static string Describe(ReadOnlySpan<byte> entryKey, int valuesMax = IndexLimits.FieldsMax)
     {
         var values = new List<string>();
         while (!entryKey.IsEmpty && values.Count < valuesMax)
         {
-            var (text, length) = DescribeValue(entryKey[0], entryKey[1..]);
+            var (text, length) = DescribeValue(entryKey[0], entryKey[1..]) ?? ($"\"{Ellipsis}\"", entryKey.Length - 1);
             values.Add(text);
             entryKey = entryKey[(1 + length)..];
         }
@@ -121,22 +125,31 @@ internal static class IndexValues
         return encoded;
     }
 
-    private static (string Json, int Length) DescribeValue(byte type, ReadOnlySpan<byte> bytes)
+    /// <summary>Returns null if the bytes are not a value of the type.</summary>
+    private static (string Json, int Length)? DescribeValue(byte type, ReadOnlySpan<byte> bytes)
     {
         if (type == Text)
         {
-            var utf8 = Array.ConvertAll(bytes[..bytes.IndexOf((byte)0)].ToArray(), each => (byte)(each - 1));
-            return (Encoding.UTF8.GetString(JsonStrings.Encode(Encoding.UTF8.GetString(utf8))), utf8.Length + 1);
+            var end = bytes.IndexOf((byte)0);
+            var utf8 = Array.ConvertAll((end < 0 ? bytes : bytes[..end]).ToArray(), each => (byte)(each - 1));
+            var text = Encoding.UTF8.GetString(utf8) + (end < 0 ? Ellipsis : "");
+            return (Encoding.UTF8.GetString(JsonStrings.Encode(text)), end < 0 ? bytes.Length : end + 1);
         }
-        if (type == Boolean) return (bytes[0] == 0 ? "false" : "true", 1);
-        if (type == Uuid) return ($"\"{new Guid(bytes[..UuidBytes], bigEndian: true)}\"", UuidBytes);
+        if (type == Boolean && !bytes.IsEmpty) return (bytes[0] == 0 ? "false" : "true", 1);
+        if (type == Uuid && bytes.Length >= UuidBytes)
+            return ($"\"{new Guid(bytes[..UuidBytes], bigEndian: true)}\"", UuidBytes);
+        if (!BinaryPrimitives.TryReadUInt64BigEndian(bytes, out var bits)) return null;
 
-        var signed = (long)(BinaryPrimitives.ReadUInt64BigEndian(bytes) ^ SignBit);
-        if (type == Time)
-            return ($"\"{new Instant(signed, BinaryPrimitives.ReadInt32BigEndian(bytes[sizeof(long)..]))}\"",
-                sizeof(long) + sizeof(int));
-        return (type == Integer ? signed.ToString(CultureInfo.InvariantCulture)
-            : BitConverter.Int64BitsToDouble(signed < 0 ? signed ^ long.MaxValue : signed)
-                .ToString("R", CultureInfo.InvariantCulture), sizeof(long));
+        var signed = (long)(bits ^ SignBit);
+        var number = BitConverter.Int64BitsToDouble(signed < 0 ? signed ^ long.MaxValue : signed);
+        return type switch
+        {
+            Integer => (signed.ToString(CultureInfo.InvariantCulture), sizeof(long)),
+            Number when double.IsFinite(number) => (number.ToString("R", CultureInfo.InvariantCulture), sizeof(long)),
+            Time when Instant.IsInRange(signed)
+                && BinaryPrimitives.TryReadInt32BigEndian(bytes[sizeof(long)..], out var nanoseconds) =>
+                ($"\"{new Instant(signed, nanoseconds)}\"", sizeof(long) + sizeof(int)),
+            _ => null,
+        };
     }
 }

@@ -23,15 +23,17 @@ internal readonly partial record struct Instant(long UnixSeconds, int Nanosecond
         var offset = (Number("offsetHour") * 60 + Number("offsetMinute")) * (parts["sign"].Value == "-" ? -1 : 1);
         var seconds = new DateTimeOffset(year, month, day, 0, 0, 0, TimeSpan.Zero).ToUnixTimeSeconds()
             + (Number("hour") * 60 + Number("minute") - offset) * 60 + Number("second");
-        if (seconds < DateTimeOffset.MinValue.ToUnixTimeSeconds()
-            || seconds > DateTimeOffset.MaxValue.ToUnixTimeSeconds())
-            return null;
+        if (!IsInRange(seconds)) return null;
         var fraction = parts["fraction"].Value.PadRight(FractionDigits, '0');
         return new Instant(seconds, int.Parse(fraction, CultureInfo.InvariantCulture));
 
         int Number(string name) =>
             parts[name] is { Success: true } part ? int.Parse(part.ValueSpan, CultureInfo.InvariantCulture) : 0;
     }
+
+    /// <summary>Whether a time lies in the years 1 to 9999.</summary>
+    public static bool IsInRange(long unixSeconds) => unixSeconds >= DateTimeOffset.MinValue.ToUnixTimeSeconds()
+        && unixSeconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds();
 
     public override string ToString() =>
         FormattableString.Invariant($"{DateTimeOffset.FromUnixTimeSeconds(UnixSeconds):s}.{Nanoseconds:D9}")

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using KvStore.Shared.Updates;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Transactions;
@@ -28,8 +29,8 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
     public UpdateRefusedException? Update => arguments switch
     {
         [.., { Value: Refusal inner }] => inner.Update,
-        [_, { Value: ulong failure }, var detail] when code == RefusalCode.UpdateRefused =>
-            new((UpdateFailure)failure, Convert.ToInt64(detail.Value, CultureInfo.InvariantCulture)),
+        [_, { Value: ulong failure }, { Value: long or ulong } detail] when code == RefusalCode.UpdateRefused =>
+            new((UpdateFailure)failure, detail.Value is ulong number ? (long)number : (long)detail.Value),
         _ => null,
     };
 
@@ -38,18 +39,25 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
         + (Find(RefusalCode.FieldHasWrongType) is { Arguments: [.., { Value: string type }] }
             ? IndexValues.ExampleOf(type) : "");
 
-    public string Format(Func<RefusalCode, string> templateOf) =>
-        string.Format(CultureInfo.InvariantCulture, templateOf(code), Array.ConvertAll(arguments, argument =>
-            argument.Value switch
+    /// <summary>Fills in the template of the code. An argument that does not fit it is shown as '?'.</summary>
+    public string Format(Func<RefusalCode, string> templateOf)
+    {
+        var template = CompositeFormat.Parse(templateOf(code));
+        var values = new object?[template.MinimumArgumentCount];
+        for (var i = 0; i < values.Length; i++)
+            values[i] = i >= arguments.Length ? "?" : arguments[i].Value switch
             {
-                Refusal inner => inner.Format(templateOf),
+                // No template repeats a nested refusal, which would double the text at every level.
+                Refusal inner => template.Format.AsSpan().Count($"{{{i}}}") > 1 ? "?" : inner.Format(templateOf),
                 byte[] entry when code == RefusalCode.UniqueViolation => IndexValues.Describe(entry),
                 byte[] key => KeyText.Of(key),
-                ulong when code == RefusalCode.UpdateRefused => Update?.Message,
+                ulong when code == RefusalCode.UpdateRefused => Update?.Message ?? "?",
                 ulong flaw when code == RefusalCode.FlawedValue => ValueFlaws.Explain((ValueFlaw)flaw),
                 ulong when code == RefusalCode.FlawedRecord
                     && arguments is [.., { Value: ulong cause }, { Value: ulong offset }] =>
                     RecordFlaws.Describe((RecordFlaw)cause, offset),
                 var other => other,
-            }));
+            };
+        return string.Format(CultureInfo.InvariantCulture, template, values);
+    }
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Refusals;
 
@@ -13,6 +14,9 @@ internal static class RefusalEncoding
 {
     /// <summary>This byte never occurs in UTF-8.</summary>
     private const byte CodeMarker = 0xFF;
+
+    /// <summary>This limit protects the stack. The deepest transaction needs far fewer nested refusals.</summary>
+    private const int DepthMax = 256;
 
     private enum Kind : byte { Number = 0, NegativeNumber = 1, Name = 2, Key = 3, Refusal = 4 }
 
@@ -28,12 +32,23 @@ internal static class RefusalEncoding
         return bytes.ToArray();
     }
 
+    /// <summary>
+    /// Never throws. A reason that cannot be read becomes a text, because the status alone determines the outcome.
+    /// </summary>
     /// <param name="keyBytesMax">The length at which each key among the arguments is truncated.</param>
     public static Refusal Decode(byte[] bytes, int keyBytesMax = int.MaxValue)
     {
         if (bytes is not [CodeMarker, ..]) return new Refusal(RefusalCode.Text, Encoding.UTF8.GetString(bytes));
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1), Encoding.UTF8);
-        return Read(reader, keyBytesMax);
+        try
+        {
+            return Read(reader, keyBytesMax, depth: 1);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException or FormatException)
+        {
+            return new Refusal(RefusalCode.Text,
+                $"the command was refused for a reason that this node cannot read ({KeyText.Of(bytes)})");
+        }
     }
 
     /// <summary>
@@ -76,22 +91,29 @@ internal static class RefusalEncoding
         }
     }
 
-    private static Refusal Read(BinaryReader reader, int keyBytesMax)
+    private static Refusal Read(BinaryReader reader, int keyBytesMax, int depth)
     {
+        if (depth > DepthMax) throw new InvalidDataException("a refusal is nested too deeply");
         var code = (RefusalCode)reader.Read7BitEncodedInt();
-        var arguments = new RefusalArgument[reader.Read7BitEncodedInt()];
-        for (var i = 0; i < arguments.Length; i++)
+        var arguments = new List<RefusalArgument>();
+        for (var count = ReadCount(reader); arguments.Count < count;)
         {
-            arguments[i] = (Kind)reader.ReadByte() switch
+            arguments.Add((Kind)reader.ReadByte() switch
             {
                 Kind.Number => (ulong)reader.Read7BitEncodedInt64(),
                 Kind.NegativeNumber => reader.Read7BitEncodedInt64(),
                 Kind.Name => reader.ReadString(),
-                Kind.Key => RefusalArgument.Key(reader.ReadBytes(reader.Read7BitEncodedInt()), keyBytesMax),
-                Kind.Refusal => Read(reader, keyBytesMax),
+                Kind.Key => RefusalArgument.Key(reader.ReadBytes(ReadCount(reader)), keyBytesMax),
+                Kind.Refusal => Read(reader, keyBytesMax, depth + 1),
                 var other => throw new InvalidDataException($"a refusal has an argument of the unknown kind {other}"),
-            };
+            });
         }
-        return new Refusal(code, arguments);
+        return new Refusal(code, [.. arguments]);
     }
+
+    /// <summary>Reads a number of arguments or bytes, which cannot exceed the remaining input.</summary>
+    private static int ReadCount(BinaryReader reader) =>
+        reader.Read7BitEncodedInt() is >= 0 and var count
+        && count <= reader.BaseStream.Length - reader.BaseStream.Position
+            ? count : throw new EndOfStreamException();
 }

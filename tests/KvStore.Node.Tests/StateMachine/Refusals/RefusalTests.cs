@@ -2,6 +2,7 @@ using System.Text;
 using KvStore.Node.Tests.StateMachine.CrossRange;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
@@ -46,6 +47,39 @@ public sealed class RefusalTests
             Assert.Equal(reason, ErrorOf(new(CommandStatus.InvalidArgument, default) { Response = response }).Reason);
         }
     }
+
+    [Theory]
+    [InlineData("FF")] // No code.
+    [InlineData("FF000109")] // An unknown kind of argument.
+    [InlineData("FF00FFFFFFFF07")] // Two billion arguments.
+    [InlineData("FF000103FFFFFFFF07")] // A key of two billion bytes.
+    [InlineData("FF000103FFFFFFFF0F")] // A key of negative length.
+    [InlineData("FF8080808080")] // An endless number.
+    public void A_malformed_reason_is_reported_as_unreadable(string stored) =>
+        Assert.Contains("cannot read", RefusalEncoding.Decode(Convert.FromHexString(stored)).Message);
+
+    [Fact]
+    public void A_reason_cannot_nest_without_limit() => Assert.Contains("cannot read", RefusalEncoding.Decode(
+        [0xFF, .. Enumerable.Repeat<byte[]>([0, 1, 4], 1000).SelectMany(level => level), 0, 1, 0, 0]).Message);
+
+    [Fact]
+    public void A_refusal_with_unexpected_arguments_has_a_message()
+    {
+        Assert.Equal("node ? already exists", new Refusal(RefusalCode.NodeExists).Message);
+        Assert.StartsWith("node ? is",
+            new Refusal(RefusalCode.NodeIsLeaving, new Refusal(RefusalCode.Text, "a")).Message);
+        Assert.StartsWith("update of 'a'", new Refusal(RefusalCode.UpdateRefused, "a"u8, 42, "text").Message);
+        Assert.StartsWith("update of 'a'", new Refusal(RefusalCode.UpdateRefused, "a"u8, 42, ulong.MaxValue).Message);
+    }
+
+    [Theory]
+    [InlineData("6201736263", """[true,"ab…"]""")] // A text without its end.
+    [InlineData("6980", """["…"]""")] // A truncated integer.
+    [InlineData("74FFFFFFFFFFFFFFFF00000000", """["…"]""")] // A time after the year 9999.
+    [InlineData("66FFFFFFFFFFFFFFFF", """["…"]""")] // NaN.
+    [InlineData("7A0000000000000000", """["…"]""")] // An unknown type.
+    public void A_malformed_index_entry_is_described_as_far_as_possible(string entry, string values) =>
+        Assert.Equal(values, IndexValues.Describe(Convert.FromHexString(entry)));
 
     [Fact]
     public void A_session_keeps_its_results_from_before_and_after_the_upgrade()
