@@ -19,14 +19,12 @@ internal sealed class JsonToProtobuf
 {
     /// <summary>A length is written after its content, as a varint that is padded to this size.</summary>
     private const int LengthBytes = 4;
-    private const int WordBytesMax = 256;
+    private const int WordBytesMax = 256, PaddingBytesMax = 3;
 
     private readonly ArrayBufferWriter<byte> _wire;
     private readonly Action _countObject;
 
     private JsonToProtobuf(int capacity, Action countObject) => (_wire, _countObject) = (new(capacity), countObject);
-
-    private static ReadOnlySpan<byte> Padding => "==="u8;
 
     /// <summary>Field names may be the proto's or camelCase. Unknown fields and nulls are ignored.</summary>
     /// <param name="json">One JSON value.</param>
@@ -99,7 +97,7 @@ internal sealed class JsonToProtobuf
     private void WriteString(ref Utf8JsonReader json, FieldDescriptor field)
     {
         if (json.TokenType != JsonTokenType.String) throw Mismatch(field, "a string");
-        var buffer = _wire.GetSpan(json.ValueSpan.Length + Padding.Length);
+        var buffer = _wire.GetSpan(json.ValueSpan.Length + PaddingBytesMax);
         var length = json.CopyString(buffer);
         if (field.FieldType == FieldType.Bytes) length = DecodeBase64(buffer, length) ?? throw Mismatch(field, "base64");
         _wire.Advance(length);
@@ -112,9 +110,12 @@ internal sealed class JsonToProtobuf
         foreach (var digit in buffer[..length])
             if (digit is not ((byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n'))
                 buffer[digits++] = digit switch { (byte)'-' => (byte)'+', (byte)'_' => (byte)'/', _ => digit };
-        Padding.CopyTo(buffer[digits..]);
-        return Base64.DecodeFromUtf8InPlace(buffer[..((digits + 3) / 4 * 4)], out var bytes) == OperationStatus.Done
-            ? bytes : null;
+        // etcd ignores the unused bits of the last digit, which .NET refuses before padding. Zeros replace the padding.
+        var text = buffer[..((digits + 3) / 4 * 4)];
+        var padding = text.Length - text[..digits].TrimEnd((byte)'=').Length;
+        text[^padding..].Fill((byte)'A');
+        return padding <= 2 && Base64.DecodeFromUtf8InPlace(text, out var bytes) == OperationStatus.Done
+            ? bytes - padding : null;
     }
 
     private static ulong NumberOf(ref Utf8JsonReader json, FieldDescriptor field)

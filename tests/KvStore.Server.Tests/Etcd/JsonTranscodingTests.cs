@@ -51,6 +51,7 @@ public sealed class JsonTranscodingTests
     [InlineData("""{"limit":5,"revision":"-1","sortOrder":2}""", """{"limit":"5","revision":"-1","sort_order":"DESCEND"}""")]
     [InlineData("""{"limit":30.0,"revision":1e3}""", """{"limit":"30","revision":"1000"}""")]
     [InlineData("""{"key":"YQ","range_end":"YWJj-w"}""", """{"key":"YQ==","range_end":"YWJj+w=="}""")]
+    [InlineData("""{"key":"YR==","range_end":"YWJ"}""", """{"key":"YQ==","range_end":"YWI="}""")]
     [InlineData("""{"key":"YW\nJj\n","range_end":""}""", """{"key":"YWJj"}""")]
     [InlineData("""{"key":null,"retry":{"a":[1]},"keys_only":false}""", "{}")]
     public void Input_is_lenient(string json, string expected) =>
@@ -61,6 +62,7 @@ public sealed class JsonTranscodingTests
     [InlineData("""{"compare":{}}""", "'compare': expected an array")]
     [InlineData("""{"compare":[null]}""", "'compare': expected an object")]
     [InlineData("""{"compare":[{"key":"a!"}]}""", "'key': expected base64")]
+    [InlineData("""{"compare":[{"key":"Y==="}]}""", "'key': expected base64")]
     [InlineData("""{"compare":[{"key":1}]}""", "'key': expected a string")]
     [InlineData("""{"compare":[{"target":"AGE"}]}""", "'target': expected one of VERSION, CREATE, MOD, VALUE, LEASE")]
     [InlineData("""{"compare":[{"target":"\ud800"}]}""", "not valid Unicode")]
