@@ -8,5 +8,6 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Keyspaces">The keyspaces of which no write is missing between the two logs.</param>
 internal sealed record PreviousLog(string Folder, long Last, List<string> Keyspaces)
 {
-    public bool IsWellFormed() => BackupFolder.TimeOf(Folder) is not null && Last > 0;
+    public bool IsWellFormed() =>
+        BackupFolder.TimeOf(Folder) is not null && Last > 0 && Keyspaces.TrueForAll(name => name is not null);
 }

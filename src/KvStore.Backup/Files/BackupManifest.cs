@@ -82,6 +82,7 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
 
     public bool IsWellFormed() =>
         LeaseNumber <= long.MaxValue && Ranges.Count > 0 && Definitions?.IsWellFormed() != false
+        && (PredecessorIds ?? []).Concat(MissingKeyspaces ?? []).All(name => name is not null)
         && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
         && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count && RangeLayouts.IsWellFormed(Ranges)
         && Files.Concat(UnorderedFiles ?? []).All(file => file is not null && file.IsWellFormed()

@@ -117,9 +117,17 @@ internal sealed class SnapshotFile
                     : throw Corrupted("the revision of the users is malformed");
         }
         return new SnapshotAccounts(isEnabled, revision,
-            [.. Required(SnapshotSchema.Users).Select(entry => Parse(StoredUser.Parser, entry, "a user"))],
-            [.. Required(SnapshotSchema.Roles).Select(entry => Parse(StoredRole.Parser, entry, "a role"))]);
+            ReadNamed(SnapshotSchema.Users, StoredUser.Parser, user => user.Name, "a user"),
+            ReadNamed(SnapshotSchema.Roles, StoredRole.Parser, role => role.Name, "a role"));
     }
+
+    private List<T> ReadNamed<T>(byte[] bucket, MessageParser<T> parser, Func<T, string> nameOf, string what)
+        where T : IMessage<T> =>
+    [
+        .. Required(bucket).Select(entry => Parse(parser, entry, what) is var item
+            && entry.Key.Span.SequenceEqual(Encoding.UTF8.GetBytes(nameOf(item)))
+                ? item : throw Corrupted($"{what} is stored under another name")),
+    ];
 
     private static StoredLease ToLease(BoltEntry entry) =>
         Parse(StoredLease.Parser, entry, "a lease") is { Id: not 0, Ttl: > 0 and <= TtlSecondsMax } lease

@@ -79,6 +79,19 @@ public sealed class SnapshotFileTests
         Assert.Equal(written.Leases, read.Leases);
     }
 
+    [Theory]
+    [InlineData("ann")]
+    [InlineData("ops")]
+    public async Task A_user_or_role_whose_name_differs_from_its_key_is_refused(string name)
+    {
+        var accounts =
+            SnapshotAccounts.None with { Users = [new() { Name = "ann" }], Roles = [new() { Name = "ops" }] };
+        var bytes = (await BytesOfAsync(Content(records: 0) with { Accounts = accounts }))[..^ChecksumBytes];
+        bytes[bytes.AsSpan().LastIndexOf(Encoding.UTF8.GetBytes(name))]++;
+        Assert.Contains("another name",
+            Assert.Throws<InvalidDataException>(() => new SnapshotFile(new MemoryStream(bytes))).Message);
+    }
+
     [Fact]
     public async Task A_newest_revision_without_a_write_is_kept()
     {

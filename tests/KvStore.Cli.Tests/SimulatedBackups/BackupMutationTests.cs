@@ -82,6 +82,15 @@ public sealed class BackupMutationTests : IDisposable
     }
 
     [Fact]
+    public void A_manifest_with_null_in_a_list_of_names_is_not_well_formed()
+    {
+        var (_, source, _) = Prepare("manifest.json", encrypted: false);
+        Assert.False((source.Full with { MissingKeyspaces = [null!] }).IsWellFormed());
+        Assert.False((source.Full with { PredecessorIds = [null!] }).IsWellFormed());
+        Assert.False(new PreviousLog(BackupFolder.NameAt(default), Last: 1, [null!]).IsWellFormed());
+    }
+
+    [Fact]
     public void A_small_file_cannot_expand_without_limit()
     {
         using var compressor = new Compressor();
