@@ -92,6 +92,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}."
           runbook: docs/operating/monitoring.md#kvstorescruboverdue
+      - alert: KvStoreInternalError
+        expr: increase(kvstore_internal_errors_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has failed a request with an internal error."
+          runbook: docs/operating/monitoring.md#kvstoreinternalerror
       - alert: KvStoreDuplicateNode
         expr: increase(kvstore_duplicate_nodes_refused_total[15m]) > 0
         labels: { severity: warning }

@@ -285,6 +285,8 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public Exception? Failure => _failure.Exception;
 
+    internal RequestFailures RequestFailures => _failure.Requests;
+
     /// <summary>Called once when <see cref="Failure"/> is set.</summary>
     public event Action<Exception>? Failed { add => _failure.Reported += value; remove => _failure.Reported -= value; }
 

@@ -50,6 +50,19 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// <summary>The node that leads the group, or none if it is unknown.</summary>
     public NodeId LeaderNode { get; init; }
 
+    /// <summary>For <see cref="Unexpected"/>, the exception, until it has been logged and counted.</summary>
+    internal Exception? Cause { get; init; }
+
+    /// <summary>
+    /// Returns the error of a request whose code has thrown an unexpected exception. It omits the exception's message,
+    /// which may quote data that the caller must not see.
+    /// </summary>
+    internal static NodeError Unexpected(Exception cause, bool outcomeUnknown) => new(NodeErrorCode.Internal,
+        $"the request failed with an internal error ({cause.GetType().Name}); report it with the nodes' logs")
+    {
+        Reason = NodeErrorReason.InternalError, OutcomeUnknown = outcomeUnknown, Cause = cause,
+    };
+
     public static NodeError Of(CommandRefusal refusal)
     {
         ArgumentNullException.ThrowIfNull(refusal);
@@ -58,8 +71,23 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         return new NodeError(code, refusal.Message) { Keys = refusal.Keys, Reason = ReasonOf(refusal.Cause) };
     }
 
-    /// <summary>Returns the error for a refused command, with the fallback message if its result has none.</summary>
-    internal static NodeError OfRefusal(NodeErrorCode code, in CommandResult result, string fallback) =>
+    /// <summary>
+    /// Returns the error for a refused command, with the fallback message if its result has none. It does not throw,
+    /// because workers call it, and a refusal that cannot be decoded or formatted must fail only its request.
+    /// </summary>
+    internal static NodeError OfRefusal(NodeErrorCode code, in CommandResult result, string fallback)
+    {
+        try
+        {
+            return Describe(code, result, fallback);
+        }
+        catch (Exception e)
+        {
+            return Unexpected(e, outcomeUnknown: false);
+        }
+    }
+
+    private static NodeError Describe(NodeErrorCode code, in CommandResult result, string fallback) =>
         result.ReadRefusal() is { } refusal
             ? new NodeError(code, refusal.Message)
             {
@@ -97,7 +125,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
 }
 
 /// <summary>A <see cref="NodeError"/> thrown from a read.</summary>
-public sealed class NodeException(NodeError error) : Exception(error.Message)
+public sealed class NodeException(NodeError error) : Exception(error.Message, error.Cause)
 {
     public NodeException(NodeErrorCode code, string message) : this(new NodeError(code, message))
     {

@@ -117,4 +117,8 @@ internal static partial class NodeLogMessages
         + "needless elections. Set ElectionTimeoutMinMilliseconds to at least {Needed} on every node")]
     public static partial void ElectionTimeoutShort(ILogger logger, NodeId node, long roundTrip, long timeout,
         long needed);
+
+    [LoggerMessage(190, LogLevel.Error,
+        "A request ({Operation}) failed with an unexpected {Type}. The node keeps running. Report this as a bug")]
+    public static partial void RequestFailed(ILogger logger, Exception exception, string operation, string type);
 }

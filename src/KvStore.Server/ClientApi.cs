@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Node.Workers;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Diagnostics;
@@ -23,7 +24,6 @@ using KvStore.Server.Session;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Watches;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server;
 
@@ -33,6 +33,7 @@ internal sealed class ClientApi : IDisposable
     private readonly OpenStreams _streams = new();
     private readonly KvStoreServerOptions _options;
     private readonly NodeAccess _access;
+    private readonly RequestFailures _failures;
     private readonly MemoryBudget _budget;
     private readonly LargeResponses _largeResponses;
     private readonly WatchService _watches;
@@ -45,7 +46,7 @@ internal sealed class ClientApi : IDisposable
         OperationCounts operations, CallRecorder calls, (MonitoringService, DiagnosticsService)? reports,
         DiskSpace disk, ITimeSource time, CancellationToken stopping, NodeEncryption? encryption = null)
     {
-        (_options, _access) = (options, access);
+        (_options, _access, _failures) = (options, access, node.RequestFailures);
         var keyspaces = new KeyspaceNames(node);
         _budget = new MemoryBudget(node.MemoryPlan, node.Memory, time);
         _etcd = new EtcdApi(options, node, ranges, router, access, disk, stopping);
@@ -119,7 +120,7 @@ internal sealed class ClientApi : IDisposable
     {
         var authenticator = new EarlyAuthenticator(_access.Gate, _access.Callers, _etcd.Callers);
         web.Use(ReusedHttp2Streams.Repair);
-        web.Use(HttpExchange.Attach(_budget, authenticator, RequestLimits.MessageBytesMax(_options)));
+        web.Use(HttpExchange.Attach(_budget, authenticator, RequestLimits.MessageBytesMax(_options), _failures));
         // The HTTP API matches its own routes, so its requests skip the web server's routing.
         web.Use(new HttpApi(_options, Pipeline, _http).Intercept);
         web.UseRouting();
@@ -129,8 +130,8 @@ internal sealed class ClientApi : IDisposable
     }
 
     /// <summary>Returns the handlers for the calls that other nodes forward in peer frames.</summary>
-    public FrameCallServer CreateFrameServer(ITimeSource time, ILogger logger) =>
-        Services.ServeThrough(new FrameCallServer(_budget, _streams, _largeResponses, time, logger));
+    public FrameCallServer CreateFrameServer(ITimeSource time) =>
+        Services.ServeThrough(new FrameCallServer(_budget, _streams, _largeResponses, time, _failures));
 
     public void CloseWatches() => _watches.Close();
 

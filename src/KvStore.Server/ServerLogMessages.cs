@@ -88,9 +88,6 @@ internal static partial class ServerLogMessages
     [LoggerMessage(183, LogLevel.Error, "The files could not be rewritten with the current encryption setting.")]
     public static partial void FilesNotRewritten(ILogger logger, Exception failure);
 
-    [LoggerMessage(190, LogLevel.Error, "A call of {Method} that another node has forwarded failed unexpectedly.")]
-    public static partial void ForwardedCallFailed(ILogger logger, string method, Exception failure);
-
     [LoggerMessage(31, LogLevel.Warning,
         "Cannot use {Path}, so recent events and log lines may not survive a restart: {Reason}")]
     public static partial void JournalFailed(ILogger logger, string path, string reason);

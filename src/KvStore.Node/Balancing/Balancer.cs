@@ -73,8 +73,8 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
             deadline, CallRetry.UntilAnswered, (_, result, error) =>
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult();
-                else done.SetException(new NodeException(error ?? new NodeError(
-                    NodeErrorCode.FailedPrecondition, result.DescribeRefusal())));
+                else done.SetException(new NodeException(error ?? NodeError.OfRefusal(
+                    NodeErrorCode.FailedPrecondition, result, "the change was refused")));
             });
         return done.Task;
     }

@@ -40,7 +40,7 @@ public sealed class HandOffOperations
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                 else done.SetException(new NodeException(error ?? NodeError.OfRefusal(
-                    NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal())));
+                    NodeErrorCode.FailedPrecondition, result, "the change was refused")));
             });
         return await done.Task;
     }

@@ -78,7 +78,7 @@ internal static class LostGroupRecovery
                 {
                     if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                     else done.SetException(new NodeException(error is null
-                        ? new(NodeErrorCode.FailedPrecondition, result.DescribeRefusal())
+                        ? NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "the change was refused")
                         : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")));
                 });
             return done.Task;

@@ -315,6 +315,10 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
                 .OfType<ReadWaiter>()];
     }
 
+    /// <summary>Returns the error for an exception that a read has thrown, and reports it if it is a bug.</summary>
+    public NodeError ErrorOf(Exception failure, bool outcomeUnknown = false) => nodeFailure.Requests.Report("read",
+        (failure as NodeException)?.Error ?? NodeError.Unexpected(failure, outcomeUnknown));
+
     /// <summary>Returns the group's ranges as this node has applied them, without any guarantee of freshness.</summary>
     public OwnedRanges Applied(GroupId group)
     {
@@ -352,9 +356,16 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
         var done = new TaskCompletionSource<TAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.ApplyWorker.Post(ApplyJob.Inspect(applier, inspected =>
         {
-            if (inspected.Replica.StoppedReason is not null)
-                done.TrySetException(new NodeException(inspected.Replica.StoppedError()));
-            else done.TrySetResult(inspect(inspected.Machine, inspected.Replica));
+            try
+            {
+                if (inspected.Replica.StoppedReason is not null)
+                    done.TrySetException(new NodeException(inspected.Replica.StoppedError()));
+                else done.TrySetResult(inspect(inspected.Machine, inspected.Replica));
+            }
+            catch (Exception e) when (RequestFailures.IsConfined(e))
+            {
+                done.TrySetException(new NodeException(ErrorOf(e)));
+            }
         }));
         return await done.Task.WaitAsync(cancellationToken);
     }

@@ -43,7 +43,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         }
         catch (Exception e)
         {
-            completed(default, (e as NodeException)?.Error ?? new NodeError(NodeErrorCode.Internal, e.Message));
+            completed(default, reads.ErrorOf(e, outcomeUnknown: query.KindCase == Kind.IndexStep));
             return;
         }
         completed(result, null);

@@ -121,7 +121,8 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
                 "the deadline passed while they were locked by other transactions, or the group did not respond"),
             ({ } other, _) => (NodeErrorCode.Unavailable, other.Message),
             (_, CommandStatus.ResourceExhausted) => (NodeErrorCode.ResourceExhausted,
-                result.DescribeRefusal("its prepared transactions have reached their size limit")),
+                NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result,
+                    "its prepared transactions have reached their size limit").Message),
             (_, CommandStatus.EpochNotMatch) => (NodeErrorCode.Unavailable, "their range is moving or not created yet"),
             _ => (NodeErrorCode.Unavailable, $"it answered {result.Status}"),
         };

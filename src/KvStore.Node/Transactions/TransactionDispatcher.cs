@@ -4,6 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Transactions.Turns;
+using KvStore.Node.Workers;
 using KvStore.Raft;
 
 namespace KvStore.Node.Transactions;
@@ -59,10 +60,10 @@ internal sealed class TransactionDispatcher
             var map = _services.View().Map!;
             request = CrossRangeRequest.Read(batch, replica, map).Following(plan, map);
         }
-        catch (NodeException e)
+        catch (Exception e) when (RequestFailures.IsConfined(e))
         {
             replica.Unqueue(batch);
-            batch.Failed(e.Error);
+            batch.Failed((e as NodeException)?.Error ?? NodeError.Unexpected(e, outcomeUnknown: false));
             return true;
         }
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RetriedBatch)

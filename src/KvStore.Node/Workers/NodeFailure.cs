@@ -12,6 +12,9 @@ internal sealed class NodeFailure(ILogger logger)
 
     public Exception? Exception => Volatile.Read(ref _exception);
 
+    /// <summary>The failures that do not stop the node.</summary>
+    public RequestFailures Requests { get; } = new(logger);
+
     /// <summary>Called once, on the thread of the worker that failed.</summary>
     public event Action<Exception>? Reported;
 

@@ -51,10 +51,17 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
-        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (HotKeyCommit or RetriedBatch))
-            transactions.Turns.Commit(batch, Propose);
-        else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
-        else Enqueue(batch);
+        try
+        {
+            if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (HotKeyCommit or RetriedBatch))
+                transactions.Turns.Commit(batch, Propose);
+            else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
+            else Enqueue(batch);
+        }
+        catch (Exception e) when (RequestFailures.IsConfined(e))
+        {
+            batch.Failed(failure.Requests.Report("write", NodeError.Unexpected(e, outcomeUnknown: true)));
+        }
     }
 
     /// <summary>
@@ -153,8 +160,28 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     private void Enqueue(WriteBatch batch)
     {
         if (moving.TryHold(batch)) return;
-        if (ValidateAndReserve(batch, out var replica) is { } error) batch.Failed(error);
-        else Follow(batch.Plan ?? WritePlanner.Choose(batch, replica!, replicas.View.Map!), batch, replica!);
+        if (Admit(batch, out var replica, out var plan) is { } error) batch.Failed(error);
+        else Follow(plan, batch, replica!);
+    }
+
+    /// <summary>Reserves space for the batch and plans it, or returns an error and keeps nothing reserved.</summary>
+    private NodeError? Admit(WriteBatch batch, out GroupReplica? replica, out WritePlan plan)
+    {
+        (replica, plan) = (null, default);
+        var isQueued = false;
+        try
+        {
+            if (ValidateAndReserve(batch, out replica) is { } error) return error;
+            isQueued = true;
+            plan = batch.Plan ?? WritePlanner.Choose(batch, replica!, replicas.View.Map!);
+            return null;
+        }
+        catch (Exception e) when (RequestFailures.IsConfined(e))
+        {
+            if (isQueued) replica!.ReleaseQueueSpace(batch);
+            batch.ReleaseDeletion();
+            return failure.Requests.Report("write", NodeError.Unexpected(e, outcomeUnknown: false));
+        }
     }
 
     private void Follow(WritePlan plan, WriteBatch batch, GroupReplica replica)

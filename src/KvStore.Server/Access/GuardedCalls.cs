@@ -62,7 +62,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         using var registration = running.Register(caller, () =>
         {
             if (gate.Check(caller, access) is { } refusal) revocable.End(refusal);
-        });
+        }, revocable.End);
         try
         {
             return await next(call with { Context = revocable }).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using KvStore.Node;
 using KvStore.Node.Users;
 using KvStore.StateMachine.Users;
 
@@ -28,9 +29,10 @@ internal sealed class RunningCalls : IDisposable
     /// Registers a check until the result is disposed. <paramref name="check"/> may still be running after the
     /// disposal.
     /// </summary>
-    public IDisposable Register(Caller caller, Action check)
+    /// <param name="fail">Ends the call if the check throws, because the call may have lost its permission.</param>
+    public IDisposable Register(Caller caller, Action check, Action<NodeError> fail)
     {
-        var entry = new Entry(this, caller, check);
+        var entry = new Entry(this, caller, check, fail);
         _calls[entry] = true;
         if (Interlocked.Exchange(ref _started, 1) == 0) _timer.Change(CheckInterval, CheckInterval);
         return entry;
@@ -45,15 +47,22 @@ internal sealed class RunningCalls : IDisposable
         foreach (var (entry, _) in _calls) entry.CheckIfDue(users, now);
     }
 
-    private sealed class Entry(RunningCalls calls, Caller caller, Action check) : IDisposable
+    private sealed class Entry(RunningCalls calls, Caller caller, Action check, Action<NodeError> fail) : IDisposable
     {
         private UserTable? _checkedWith;
 
         public void CheckIfDue(UserTable? users, DateTimeOffset now)
         {
-            if (Interlocked.Exchange(ref _checkedWith, users) != users || users is null
-                || caller.Token?.ExpiresAt <= now || caller.Kind == CallerKind.Node)
-                check();
+            try
+            {
+                if (Interlocked.Exchange(ref _checkedWith, users) != users || users is null
+                    || caller.Token?.ExpiresAt <= now || caller.Kind == CallerKind.Node)
+                    check();
+            }
+            catch (Exception e)
+            {
+                fail(NodeError.Unexpected(e, outcomeUnknown: false));
+            }
         }
 
         public void Dispose() => calls._calls.TryRemove(this, out _);

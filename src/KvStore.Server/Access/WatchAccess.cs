@@ -22,7 +22,7 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     }
 
     /// <inheritdoc cref="RunningCalls.Register"/>
-    public IDisposable Register(Action check) => running.Register(caller, check);
+    public IDisposable Register(Action check, Action<NodeError> fail) => running.Register(caller, check, fail);
 
     /// <summary>
     /// Checks the permissions of a running watch again. Returns the reason for cancelling the watch, or null if it may

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Node.Workers;
 using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -47,7 +48,9 @@ internal sealed class EtcdCalls(CallMetrics metrics) : PipelineStage(StageScope.
     /// </summary>
     private static Exception? Translate(Exception failure, RequestContext context, out StatusCode code)
     {
-        var translated = EtcdErrors.Translate(failure, context);
+        // The gateway reports a disconnect as an IOException before it marks the request as aborted.
+        var translated = !RequestFailures.IsIoError(failure) && context.Confine(failure) is { } unexpected
+            ? EtcdErrors.Translate(unexpected, context) : EtcdErrors.Translate(failure, context);
         code = translated?.StatusCode
             ?? (failure is OperationCanceledException or IOException ? StatusCode.Cancelled : StatusCode.Unknown);
         return translated == failure ? null : translated;

@@ -68,7 +68,10 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
         catch (Exception e)
         {
             _body.AdvanceTo(read.Buffer.Start);
-            if (e is NodeException refused) throw Errors.ToRpc(refused.Error);
+            // No handler runs yet, unless the requests arrive as a stream.
+            var error = Method is { Type: not MethodType.DuplexStreaming } method
+                ? exchange.Confine(e, method.FullName, mayWrite: false) : null;
+            if ((error ?? (e as NodeException)?.Error) is { } refusal) throw Errors.ToRpc(refusal);
             throw;
         }
         return read;

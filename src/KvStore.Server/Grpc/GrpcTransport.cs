@@ -45,9 +45,9 @@ internal sealed class GrpcTransport : IApiTransport
         {
             return (await handler(call).ConfigureAwait(false))!;
         }
-        catch (NodeException e)
+        catch (Exception e) when ((call.Context.Confine(e) ?? (e as NodeException)?.Error) is { } error)
         {
-            throw Errors.ToRpc(e.Error);
+            throw Errors.ToRpc(error);
         }
     }
 }

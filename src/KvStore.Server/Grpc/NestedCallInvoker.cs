@@ -91,9 +91,9 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest ou
             return await handlers.Find<TRequest, TResponse>(method)(new(context, request, requests, writer))
                 .ConfigureAwait(false);
         }
-        catch (NodeException e)
+        catch (Exception e) when ((context.Confine(e) ?? (e as NodeException)?.Error) is { } error)
         {
-            throw Errors.ToRpc(e.Error);
+            throw Errors.ToRpc(error);
         }
         catch (Exception e) when (Errors.IsCancellation(e) && cancellation.IsCancellationRequested
             && !aborted.IsCancellationRequested && !options.CancellationToken.IsCancellationRequested)
@@ -145,7 +145,7 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest ou
         {
             (_headers, Aborted, Caller, Token, Memory) = (headers, aborted, origin.Caller, origin.Token, origin.Memory);
             (RemoteAddress, Certificate, HasTls) = (origin.RemoteAddress, origin.Certificate, origin.HasTls);
-            (IsHttps, Host) = (origin.IsHttps, origin.Host);
+            (IsHttps, Host, Failures) = (origin.IsHttps, origin.Host, origin.Failures);
         }
 
         public override CancellationToken Aborted { get; }

@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Workers;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd.Gateway;
@@ -47,13 +48,13 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
         http.Response.Headers.CacheControl = "no-store";
         if (http.Features.Get<IHttpMinResponseDataRateFeature>() is { } rate)
             rate.MinDataRate = JsonGateway.SlowestReader;
-        var mayWrite = false;
+        var (operation, mayWrite) = ("HTTP API", false);
         try
         {
             Admit(http.Request);
             var route = HttpRoutes.Find(http, target);
             var (method, serve) = _routes[route];
-            mayWrite = method.MayWrite;
+            (operation, mayWrite) = (method.FullName, method.MayWrite);
             var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
             var context = new RequestContext(HttpExchange.Of(http), method);
             using var call = new HttpCall(http, context, target, backend, bodyBytesMax);
@@ -66,16 +67,32 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
                 throw new NodeException(refusal with { OutcomeUnknown = mayWrite });
             }
         }
-        catch (Exception e) when (!http.RequestAborted.IsCancellationRequested
-            && Problem.Of(e, mayWrite, backend) is { } problem)
+        catch (Exception e)
         {
-            problem.Send(http.Response);
+            Fail(http, e, operation, mayWrite);
         }
-        catch (Exception e) when (http.RequestAborted.IsCancellationRequested
-            || e is IOException or OperationCanceledException)
+    }
+
+    private void Fail(HttpContext http, Exception failure, string operation, bool mayWrite)
+    {
+        try
         {
-            // The client has disconnected or aborted its request, which is not an error of the node.
-            http.Abort();
+            // A client that has disconnected or aborted its request is not an error of the node.
+            var hasLeft = RequestFailures.IsIoError(failure) || failure is OperationCanceledException
+                || (failure is InvalidOperationException && http.RequestAborted.IsCancellationRequested);
+            Send(Problem.Of(failure, mayWrite, backend)
+                ?? (hasLeft ? null : new Problem(NodeError.Unexpected(failure, mayWrite))));
+        }
+        catch (Exception unformatted)
+        {
+            Send(new Problem(NodeError.Unexpected(unformatted, mayWrite)));
+        }
+
+        void Send(Problem? problem)
+        {
+            if (problem is not null) HttpExchange.Of(http).Failures?.Report(operation, problem.Error);
+            if (problem is null || http.RequestAborted.IsCancellationRequested) http.Abort();
+            else problem.Send(http.Response);
         }
     }
 

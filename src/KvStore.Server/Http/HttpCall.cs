@@ -136,10 +136,14 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
         var access = new AccessRequest(target.Original, Scope.User);
         _tokenCheck = backend.Running.Register(caller, () =>
         {
-            if (backend.Gate.Check(caller, access) is not { Code: NodeErrorCode.TokenExpired } refusal) return;
-            _tokenRefusal = refusal;
-            _ = revoked.CancelAsync();
-        });
+            if (backend.Gate.Check(caller, access) is { Code: NodeErrorCode.TokenExpired } refusal) End(refusal);
+        }, End);
         return revoked.Token;
+
+        void End(NodeError error)
+        {
+            _tokenRefusal = error;
+            _ = revoked.CancelAsync();
+        }
     }
 }

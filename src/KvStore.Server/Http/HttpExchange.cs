@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
+using KvStore.Node.Workers;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Hosting;
@@ -64,10 +65,11 @@ internal sealed class HttpExchange : IncomingRequest
 
     /// <summary>Returns the middleware that puts each request of the client port under the budget.</summary>
     public static Func<RequestDelegate, RequestDelegate> Attach(MemoryBudget budget, EarlyAuthenticator authenticator,
-        int messageBytesMax) => next => async http =>
+        int messageBytesMax, RequestFailures failures) => next => async http =>
     {
         var isGrpc = http.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase);
         var exchange = Of(http);
+        exchange.Failures = failures;
         var memory = exchange.Memory = new CallMemory(budget, exchange, isGrpc == true);
         if (isGrpc == true)
             http.Features.Set<IRequestBodyPipeFeature>(new GrpcRequestBody(exchange, authenticator, messageBytesMax));

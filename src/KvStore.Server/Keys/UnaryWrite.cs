@@ -41,10 +41,19 @@ internal abstract class UnaryWrite(WriteCompletions completions, RangeDescriptor
     /// <summary>The time at which the node received the write.</summary>
     public required MonotonicTime Begin { get; init; }
 
-    /// <summary>Called just before the response is sent.</summary>
-    public void Record(CallRecorder calls, MonotonicTime now) =>
-        calls.Record(new ServedCall(SessionCounts.NameOf(Kind), Origin, range, Begin), this,
-            Error is null ? [Result] : [], Error?.Code, now);
+    /// <summary>Called just before the response is sent. An exception fails this write alone.</summary>
+    public void Record(CallRecorder calls, MonotonicTime now)
+    {
+        try
+        {
+            calls.Record(new ServedCall(SessionCounts.NameOf(Kind), Origin, range, Begin), this,
+                Error is null ? [Result] : [], Error?.Code, now);
+        }
+        catch (Exception e)
+        {
+            Error = NodeError.Unexpected(e, Error?.OutcomeUnknown ?? true);
+        }
+    }
 
     /// <summary>Completes the caller's task, whose continuation runs inline.</summary>
     public abstract void Complete();

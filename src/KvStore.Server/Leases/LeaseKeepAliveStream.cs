@@ -38,15 +38,15 @@ internal sealed class LeaseKeepAliveStream(GroupRenewals renewals, RangeResolver
     {
         try
         {
-            var response = request.Leases.Count <= LeaseLimits.LeasesPerCommandMax
-                ? await RenewAsync(request).ConfigureAwait(false)
-                : new LeaseKeepAliveResponse
-                {
-                    Error = Errors.ToProto(
-                        new NodeError(NodeErrorCode.InvalidArgument,
-                            $"leases: the request has {request.Leases.Count} leases; the limit is "
-                            + $"{LeaseLimits.LeasesPerCommandMax}")),
-                };
+            LeaseKeepAliveResponse response;
+            try
+            {
+                response = await RenewAsync(request).ConfigureAwait(false);
+            }
+            catch (Exception e) when ((context.Confine(e) ?? Errors.Of(e)) is { } error)
+            {
+                response = new LeaseKeepAliveResponse { Error = Errors.ToProto(error) };
+            }
             response.Id = request.Id;
             await _writing.WaitAsync(cancellationToken).ConfigureAwait(false);
             try
@@ -70,16 +70,11 @@ internal sealed class LeaseKeepAliveStream(GroupRenewals renewals, RangeResolver
 
     private async Task<LeaseKeepAliveResponse> RenewAsync(LeaseKeepAliveRequest request)
     {
+        if (request.Leases.Count > LeaseLimits.LeasesPerCommandMax)
+            throw NodeException.Invalid($"leases: the request has {request.Leases.Count} leases; the limit is "
+                + $"{LeaseLimits.LeasesPerCommandMax}");
         var response = new LeaseKeepAliveResponse();
-        LeaseKeyspace? keyspace;
-        try
-        {
-            keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
-        }
-        catch (NodeException e)
-        {
-            return new LeaseKeepAliveResponse { Error = Errors.ToProto(e.Error) };
-        }
+        var keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
         IEnumerable<ulong> allowed = access.IsLimited(context, keyspace)
             ? await OwnAsync(request, keyspace, response).ConfigureAwait(false) : request.Leases;
         var parts = allowed.GroupBy(lease => keyspace?.Group ?? new LeaseId(lease).Owner)

@@ -96,6 +96,8 @@ internal sealed class NodeMetrics : IDisposable
         IndexMetrics.Describe(_meter, node);
         BalancingMetrics.Describe(_meter, node);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber, node);
+        Counters("kvstore_internal_errors_total", () => [new(node.RequestFailures.Count)],
+            "Unexpected exceptions that were confined to a request. Investigate if it increases.");
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
                 failed => Of(failed.Count, ("operation", failed.Operation), ("code", NameOf(failed.Code)))),

@@ -91,12 +91,15 @@ internal static class Errors
         new(new Status(StatusOf(error.Code), MessageOf(error), new NodeException(error)), TrailersOf(error));
 
     /// <summary>Returns the error that this node or another one has reported with an exception, or null.</summary>
-    public static NodeError? Of(Exception failure) => failure switch
+    public static NodeError? Of(Exception failure) => OwnErrorOf(failure)
+        ?? (failure is RpcException remote && remote.Trailers.GetValueBytes(Trailer) is { } details
+            ? FromProto(Error.Parser.ParseFrom(details)) : null);
+
+    /// <summary>Returns the error of an exception that has not left this process, or null.</summary>
+    public static NodeError? OwnErrorOf(Exception failure) => failure switch
     {
         NodeException own => own.Error,
         RpcException { Status.DebugException: NodeException own } => own.Error,
-        RpcException remote when remote.Trailers.GetValueBytes(Trailer) is { } details =>
-            FromProto(Error.Parser.ParseFrom(details)),
         _ => null,
     };
 

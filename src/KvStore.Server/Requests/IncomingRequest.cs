@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using KvStore.Node.Workers;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Hosting;
@@ -20,6 +21,9 @@ internal abstract class IncomingRequest
     public Caller? Caller { get; set; }
 
     public CallMemory Memory { get; set; } = CallMemory.None;
+
+    /// <summary>Receives the request's unexpected exceptions. See <see cref="UnexpectedFailures"/>.</summary>
+    public RequestFailures? Failures { get; set; }
 
     /// <summary>The bearer token with which the caller of a native method has signed in, or null.</summary>
     public string? Token { get; set; }

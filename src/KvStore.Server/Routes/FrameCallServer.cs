@@ -6,12 +6,12 @@ using KvStore.Node;
 using KvStore.Node.Forwarding;
 using KvStore.Node.Peer;
 using KvStore.Node.Time;
+using KvStore.Node.Workers;
 using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
-using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Routes;
 
@@ -20,12 +20,12 @@ namespace KvStore.Server.Routes;
 /// so the calls pass the whole request pipeline. All services are bound to it before the first call.
 /// </summary>
 internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, LargeResponses largeResponses,
-    ITimeSource time, ILogger logger) : IApiTransport, IForwardingHost
+    ITimeSource time, RequestFailures failures) : IApiTransport, IForwardingHost
 {
     private readonly Dictionary<string, Func<IncomingCall, Task>> _methods = [];
 
-    public void Defer(Action work) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static deferred => deferred(), work, preferLocal: false);
+    public void Defer(Action work) => ThreadPool.UnsafeQueueUserWorkItem(
+        static deferred => deferred.Server.Run(deferred.work), (Server: this, work), preferLocal: false);
 
     public void Serve(IncomingCall call)
     {
@@ -41,12 +41,25 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         if (method.InFrames) _methods.Add(method.FullName, call => ServeAsync(method, wire, handler, call));
     }
 
+    /// <summary>The work may cancel a call, which runs the callbacks of its handler.</summary>
+    private void Run(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (RequestFailures.IsConfined(e))
+        {
+            failures.Report("forwarding", NodeError.Unexpected(e, outcomeUnknown: true));
+        }
+    }
+
     private async Task ServeAsync<TRequest, TResponse>(ApiMethod method, Method<TRequest, TResponse> wire,
         CallHandler<TRequest, TResponse> handler, IncomingCall call)
         where TRequest : class
         where TResponse : class
     {
-        var request = new FrameRequest(call);
+        var request = new FrameRequest(call) { Failures = failures };
         var memory = request.Memory = new CallMemory(budget, request);
         var context = new RequestContext(request, method,
             call.Deadline is { } deadline ? Ambient.UtcNow + (deadline - time.Now) : DateTime.MaxValue, call.Token);
@@ -65,7 +78,7 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         }
         catch (Exception e)
         {
-            call.Reply(ReplyTo(call, e));
+            call.Reply(ReplyTo(call, context.Confine(e) is { } error ? new NodeException(error) : e));
         }
         finally
         {
@@ -90,15 +103,9 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
                 Status = (uint)error.StatusCode, Detail = error.Status.Detail ?? "",
                 Error = UnsafeByteOperations.UnsafeWrap(error.Trailers.GetValueBytes(Errors.Trailer) ?? []),
             };
-        if (failure is RpcException or OperationCanceledException)
-            return new ForwardedReply
-            {
-                Outcome = call.Deadline <= time.Now ? ForwardingOutcome.Expired : ForwardingOutcome.Lost,
-            };
-        ServerLogMessages.ForwardedCallFailed(logger, call.Request.Method, failure);
         return new ForwardedReply
         {
-            Status = (uint)StatusCode.Unknown, Detail = "the node that served the call has failed; see its log",
+            Outcome = call.Deadline <= time.Now ? ForwardingOutcome.Expired : ForwardingOutcome.Lost,
         };
     }
 

@@ -5,6 +5,7 @@ using KvStore.Node.Memory;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
+using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Session;
@@ -72,6 +73,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
 
     /// <summary>The session's user and client.</summary>
     public CallOrigin Origin { get; init; }
+
+    /// <summary>The session's call, which is ended if the responses cannot be written because of a bug.</summary>
+    public CancellableCall? Context { get; init; }
 
     /// <summary>Whether the queue is below its limit, so that more responses may be produced.</summary>
     public bool HasRoom => Volatile.Read(ref _queuedBytes) is var bytes
@@ -141,7 +145,14 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 if (_writeResults is null || _writeResults.Length + (results[i].Response?.Length ?? 0) >= PieceBytesMax)
                     _queue.Enqueue(_writeResults = new ResultBuffer(WriteResultsBytes));
                 var before = _writeResults.Length;
-                _writeResults.Command(ids[i], kinds[i], results[i]);
+                try
+                {
+                    _writeResults.Command(ids[i], kinds[i], results[i]);
+                }
+                catch (Exception e)
+                {
+                    _writeResults.Error(ids[i], Report(NodeError.Unexpected(e, outcomeUnknown: true)));
+                }
                 bytes += _writeResults.Length - before;
             }
             _queuedBytes += bytes;
@@ -149,6 +160,15 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
         answered?.Invoke(bytes);
     }
+
+    /// <inheritdoc cref="UnexpectedFailures.Report"/>
+    public NodeError Report(NodeError error) => Context?.Report(error) ?? error;
+
+    /// <summary>
+    /// Reports an exception from the recording of a batch. Its operations still get their results, because they belong
+    /// to many callers, and their outcome is known.
+    /// </summary>
+    public void ReportUnrecorded(Exception failure) => Report(NodeError.Unexpected(failure, outcomeUnknown: false));
 
     /// <summary>Never blocks, because the writing happens on the thread pool.</summary>
     public void Flush()
@@ -199,9 +219,25 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         _ = PumpAsync();
     }
 
+    /// <summary>Completes one pending response by recording and refusing a batch from an operation on.</summary>
+    public void Refuse(in BatchHeader header, int first, NodeError error, in BatchTelemetry telemetry)
+    {
+        try
+        {
+            telemetry.End(first, header.Count - first, error.Code);
+        }
+        catch (Exception e)
+        {
+            // If the recording has caused the error, it has only failed for a second time.
+            if (error.Cause is null) ReportUnrecorded(e);
+        }
+        Refuse(header.Ids.AsSpan(first, header.Count - first), error);
+    }
+
     /// <summary>Completes one pending response with the same error for all the given operations.</summary>
     public void Refuse(ReadOnlySpan<ulong> ids, NodeError error)
     {
+        error = Report(error);
         var buffer = new ResultBuffer(256);
         foreach (var id in ids)
         {
@@ -274,10 +310,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         {
             while (Take()) await writer.WriteAsync(_response).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.EndsCall(e) || e is IOException
-            or InvalidOperationException or ObjectDisposedException)
+        catch (Exception e)
         {
-            // The client has disconnected. It learns the outcome of its writes by retrying them with the same write
+            if (!Errors.EndsCall(e) && e is not (IOException or InvalidOperationException))
+                Context?.End(Report(NodeError.Unexpected(e, outcomeUnknown: true)));
+            // The stream is closed. The client learns the outcome of its writes by retrying them with the same write
             // ids.
             lock (_lock)
             {

@@ -100,13 +100,19 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         {
             var error = ErrorOf(e);
             recorded?.Error = error.Code;
-            telemetry.End(answered, header.Count - answered, error.Code);
-            output.Refuse(header.Ids.AsSpan(answered, header.Count - answered), error);
+            output.Refuse(header, answered, error, telemetry);
         }
         finally
         {
             memory.Release();
+        }
+        try
+        {
             recorded?.Dispose();
+        }
+        catch (Exception e)
+        {
+            output.ReportUnrecorded(e);
         }
     }
 
@@ -141,7 +147,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             new NodeError(NodeErrorCode.DeadlineExceeded, "the session stream was closed before the read completed"),
         InvalidProtocolBufferException malformed =>
             new NodeError(NodeErrorCode.InvalidArgument, $"the batch is not well-formed protobuf: {malformed.Message}"),
-        _ => new NodeError(NodeErrorCode.Internal, failure.Message),
+        InvalidDataException => new NodeError(NodeErrorCode.Internal, failure.Message),
+        _ => NodeError.Unexpected(failure, outcomeUnknown: false),
     };
 
     private static void SampleKeys(ReadOnlySpan<byte> batch, int skipped, int gets, RequestSelection selection)
@@ -184,7 +191,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             }
             catch (Exception e)
             {
-                result.Error = Errors.ToProto(ErrorOf(e));
+                result.Error = Errors.ToProto(output.Report(ErrorOf(e)));
             }
 
             recorded.Error = (NodeErrorCode?)result.Error?.Code;

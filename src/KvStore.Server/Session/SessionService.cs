@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
+using KvStore.Node.Workers;
 using KvStore.Protocol;
 using KvStore.Protocol.Wire;
 using KvStore.Raft;
@@ -29,12 +30,27 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     public async Task Session(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
         RequestContext context)
     {
+        using var call = new CancellableCall(context);
+        try
+        {
+            await ServeAsync(requests, responses, call).ConfigureAwait(false);
+        }
+        catch (Exception e) when (call.EndedBy is not null && Errors.IsCancellation(e))
+        {
+            throw new NodeException(call.EndedBy);
+        }
+        if (call.EndedBy is { } error) throw new NodeException(error);
+    }
+
+    private async Task ServeAsync(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
+        CancellableCall context)
+    {
         var caller = context.Caller;
         var output = new SessionOutput(responses,
             gate.IsOn ? bytes => gate.RateLimiter?.ChargeResponse(caller, bytes) : null)
         {
             IsBulk = context.Request.CallHeader(CallHeaders.Bulk) is not null, Memory = node.Memory,
-            Origin = CallOrigins.Of(context), Call = context.Memory,
+            Origin = CallOrigins.Of(context), Call = context.Memory, Context = context,
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
@@ -88,31 +104,52 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             ReadOnlyMemory<byte> batch = request.AsMemory(start, bytes.Length);
             var header = BatchHeader.Read(batch.Span);
             if (header.Count == 0) continue;
-            if (gate.IsOn && !Admit(ref batch, ref header, traces, access, output))
+            try
             {
-                if (access.AwaitsUsers) return from + at;
-                continue;
+                if (!gate.IsOn || Admit(ref batch, ref header, traces, access, output))
+                    Start(batch, header, traces, reads, output, cancellationToken);
+                else if (access.AwaitsUsers) return from + at;
             }
-            if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output)) continue;
-            if (!header.HasReads && Split(batch.Span, header) is { } parts)
+            catch (Exception e) when (e is not InvalidDataException && RequestFailures.IsConfined(e))
             {
-                foreach (var part in parts) WritePart(part, traces, output);
-                continue;
+                // Only this batch fails, because the stream carries the calls of a whole client. A batch that was split
+                // may have been proposed in part.
+                var error = SessionReads.ErrorOf(e) with { OutcomeUnknown = header.HasWrites };
+                output.Opened();
+                output.Refuse(header.Ids.AsSpan(0, header.Count), error);
             }
-            output.Opened();
-            var now = time.Now;
-            var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
-            if (header is { HasWrites: true, HasReads: true })
-                Refuse(header,
-                    new NodeError(NodeErrorCode.InvalidArgument,
-                        "batch: writes and reads cannot be mixed; send them in separate batches"),
-                    telemetry, output);
-            else if (header.HasWrites) Write(batch, header, now, telemetry, output);
-            else _ = reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);
         }
 
         SessionWire.Require(!reader.Malformed);
         return from + reader.Position;
+    }
+
+    /// <summary>
+    /// Starts to serve an admitted batch. Each response is opened directly before the call that completes it, so that
+    /// an exception leaves none pending.
+    /// </summary>
+    private void Start(ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces, SessionReads reads,
+        SessionOutput output, CancellationToken cancellationToken)
+    {
+        if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output)) return;
+        if (!header.HasReads && Split(batch.Span, header) is { } parts)
+        {
+            foreach (var part in parts) WritePart(part, traces, output);
+            return;
+        }
+        var now = time.Now;
+        var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
+        if (header is { HasWrites: true, HasReads: true })
+            Refuse(header,
+                new NodeError(NodeErrorCode.InvalidArgument,
+                    "batch: writes and reads cannot be mixed; send them in separate batches"),
+                telemetry, output);
+        else if (header.HasWrites) Write(batch, header, now, telemetry, output);
+        else
+        {
+            output.Opened();
+            _ = reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);
+        }
     }
 
     /// <summary>Returns the batches that replace a batch of writes, or null if it can be proposed as it is.</summary>
@@ -129,10 +166,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     {
         var admitted = access.Admit(ref batch, ref header);
         foreach (var (part, error) in access.Refused)
-        {
-            output.Opened();
             Refuse(part, error, BatchTelemetry.Begin(counts, part, time.Now, traces, keyspaces), output);
-        }
         return admitted;
     }
 
@@ -154,7 +188,6 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             batch = CrossRangeMarker.Mark(batch, range);
         else if (header.Range > map.LastRange.Value)
         {
-            output.Opened();
             Refuse(header, new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}"),
                 BatchTelemetry.Begin(counts, header, time.Now, traces, keyspaces), output);
             return false;
@@ -165,13 +198,12 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     private static void Refuse(in BatchHeader header, NodeError error, in BatchTelemetry telemetry,
         SessionOutput output)
     {
-        telemetry.End(0, header.Count, error.Code);
-        output.Refuse(header.Ids.AsSpan(0, header.Count), error);
+        output.Opened();
+        output.Refuse(header, first: 0, error, telemetry);
     }
 
     private void WritePart(ReadOnlyMemory<byte> part, SessionTraces? traces, SessionOutput output)
     {
-        output.Opened();
         var (header, now) = (BatchHeader.Read(part.Span), time.Now);
         Write(part, header, now, BatchTelemetry.Begin(counts, header, now, traces, keyspaces), output);
     }
@@ -201,13 +233,15 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             return;
         }
 
-        node.Writes.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry, range)
+        var write = new SessionWrite(output, header.Ids, header.Kinds, telemetry, range)
         {
             Commands = header is { Count: 1, HasTransactions: true } && range is not null
                 ? CrossRangeMarker.Mark(validated, range) : validated,
             IsBulk = output.IsBulk,
             Origin = output.Origin,
             Deadline = now + CallTimeLimit.Of(header.TimeoutMilliseconds),
-        });
+        };
+        output.Opened();
+        node.Writes.Propose(write);
     }
 }

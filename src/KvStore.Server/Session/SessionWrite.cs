@@ -17,19 +17,34 @@ internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationK
 
     public override void Failed(NodeError error)
     {
-        telemetry.Calls.Record(Call, this, results: [], error.Code, telemetry.End(0, Commands.Count, error.Code));
+        Record(results: [], error.Code);
         output.Refuse(ids.AsSpan(0, Commands.Count), error);
     }
 
     internal override IResponseBuffer BufferResults(ReadOnlySpan<CommandResult> results)
     {
-        for (var i = 0; i < results.Length; i++) telemetry.End(i, CommandResponses.ErrorOf(results[i])?.Code);
-        telemetry.Calls.Record(Call, this, results, error: null, telemetry.Answered(0, results.Length));
+        Record(results, error: null);
         if (range is not null && AllLackSession(results))
             output.Refuse(ids.AsSpan(0, results.Length), CommandResponses.ForThisAttempt(
                 SessionErrors.Explain(CommandResponses.ErrorOf(results[0])!, Commands.Session, range.Group)));
         else output.Buffer(ids, kinds, results);
         return output;
+    }
+
+    /// <summary>It runs on a worker of the node, which an exception would stop.</summary>
+    private void Record(ReadOnlySpan<CommandResult> results, NodeErrorCode? error)
+    {
+        try
+        {
+            for (var i = 0; i < results.Length; i++)
+                telemetry.End(i, CommandResponses.ErrorOf(results[i]) is { } own ? output.Report(own).Code : null);
+            var now = error is null ? telemetry.Answered(0, results.Length) : telemetry.End(0, Commands.Count, error);
+            telemetry.Calls.Record(Call, this, results, error, now);
+        }
+        catch (Exception e)
+        {
+            output.ReportUnrecorded(e);
+        }
     }
 
     private static bool AllLackSession(ReadOnlySpan<CommandResult> results)

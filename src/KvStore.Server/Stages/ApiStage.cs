@@ -72,7 +72,7 @@ internal sealed class ApiStage : IAsyncDisposable
             _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls,
                 (monitoring, diagnostics), disk, time, _web.Lifetime.ApplicationStopping, environment.Encryption));
             _api.MapTo(_web, _metrics.Reader);
-            node.Forwarder.Start(_api.CreateFrameServer(time, environment.Logger));
+            node.Forwarder.Start(_api.CreateFrameServer(time));
             _healthPublisher = GrpcHealth.PublisherOf(_web.Services);
         }
         catch
@@ -133,6 +133,6 @@ internal sealed class ApiStage : IAsyncDisposable
         var gate = _access.Gate;
         var policy = new ConsolePolicy(_environment.Options, () => !gate.LastUsers.IsEmpty);
         var sessions = new ConsoleSessions(_node, gate, _access.Callers, policy);
-        return new ConsoleEndpoints(policy, sessions, _api.Pipeline, _api.Nested);
+        return new ConsoleEndpoints(policy, sessions, _api.Pipeline, _api.Nested, _node.RequestFailures);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class WatchService(WatchPath watchPath, RangeResolver ranges, Ti
         IServerStreamWriter<WatchResponse> responseStream, RequestContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _closing.Token);
-        var stream = new WatchStream(watchPath, ranges, responseStream, bookmarkInterval, accessOf(context))
+        var stream = new WatchStream(watchPath, ranges, responseStream, bookmarkInterval, accessOf(context), context)
         {
             MayBeRelayed = router is not null && WatchRelay.IsRequested(context),
         };

@@ -17,7 +17,7 @@ namespace KvStore.Server.Watches;
 /// those watches fall behind, without delaying other streams.
 /// </summary>
 internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, IServerStreamWriter<WatchResponse> writer,
-    TimeSpan bookmarkInterval, WatchAccess? access)
+    TimeSpan bookmarkInterval, WatchAccess? access, RequestContext context)
 {
     public const int WatchesMax = 10_000;
     private const int UpdatesPerMessageMax = 1024;
@@ -45,7 +45,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
     /// </summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, CancellationTokenSource ended)
     {
-        using var registration = access?.Register(EndRevoked);
+        using var registration = access?.Register(EndRevoked, error => Fail(error, ended));
         var writing = WriteAsync(ended);
         try
         {
@@ -153,7 +153,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         }
         catch (NodeException refused)
         {
-            if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refused.Error));
+            End(watch, refused.Error);
         }
         catch (OperationCanceledException)
         {
@@ -162,8 +162,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         }
         catch (Exception unexpected)
         {
-            if (Take(watch))
-                Answer(WatchUpdates.Ended(watch.Id, new NodeError(NodeErrorCode.Internal, unexpected.Message)));
+            End(watch, NodeError.Unexpected(unexpected, outcomeUnknown: false));
         }
     }
 
@@ -177,17 +176,28 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         {
             await watchPath.RequestProgressAsync(watch.Watch!, cancellationToken).ConfigureAwait(false);
         }
-        catch (NodeException failed)
-        {
-            if (!Take(watch)) return;
-            Cancel(watch);
-            Answer(WatchUpdates.Ended(watch.Id, failed.Error));
-        }
         catch (OperationCanceledException)
         {
             // The stream has ended.
             Take(watch);
         }
+        catch (Exception e)
+        {
+            End(watch, (e as NodeException)?.Error ?? NodeError.Unexpected(e, outcomeUnknown: false));
+        }
+    }
+
+    private void End(StreamWatch watch, NodeError error)
+    {
+        error = context.Report(error);
+        Cancel(watch);
+        if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, error));
+    }
+
+    private void Fail(NodeError error, CancellationTokenSource ended)
+    {
+        Failure = new NodeException(error);
+        _ = ended.CancelAsync();
     }
 
     private void EndRevoked()
@@ -199,9 +209,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
 
     private void EndIfRevoked(StreamWatch watch)
     {
-        if (access!.Recheck(watch.AccessRequest!) is not { } refusal) return;
-        Cancel(watch);
-        if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refusal));
+        if (access!.Recheck(watch.AccessRequest!) is { } refusal) End(watch, refusal);
     }
 
     /// <summary>
@@ -268,6 +276,10 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
             // The client has disconnected or the stream has closed. The client can resume its watches on any node.
             await ended.CancelAsync().ConfigureAwait(false);
         }
+        catch (Exception e)
+        {
+            Fail(NodeError.Unexpected(e, outcomeUnknown: false), ended);
+        }
     }
 
     /// <summary>Builds the next message, or returns null if there is nothing to send.</summary>
@@ -283,7 +295,14 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         {
             if (watch.Piece is null && watch.Watch!.TryTake(out var piece)) watch.Piece = piece;
             if (watch.Piece is null) continue;
-            bytes += AddNext(response, watch);
+            try
+            {
+                bytes += AddNext(response, watch);
+            }
+            catch (Exception e)
+            {
+                End(watch, NodeError.Unexpected(e, outcomeUnknown: false));
+            }
         }
         return response.Updates.Count == 0 ? null : response;
     }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Grpc.Core;
+using KvStore.Node.Workers;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -73,12 +74,13 @@ internal sealed class ConsoleEndpoints
     private readonly ConsolePolicy _policy;
     private readonly ConsoleSessions _sessions;
     private readonly NestedCalls _services;
+    private readonly RequestFailures _failures;
     private readonly Dictionary<string, Func<HttpContext, Task>> _routes;
 
     public ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions, RequestPipeline pipeline,
-        NestedCalls services)
+        NestedCalls services, RequestFailures failures)
     {
-        (_policy, _sessions, _services) = (policy, sessions, services);
+        (_policy, _sessions, _services, _failures) = (policy, sessions, services, failures);
         _routes = Api.ToDictionary(call => call.Key, Func<HttpContext, Task> (call) =>
         {
             var route = ApiMethod.Route(ApiKind.Console, ApiPath + call.Key,
@@ -108,6 +110,7 @@ internal sealed class ConsoleEndpoints
         headers.ContentSecurityPolicy = ContentSecurityPolicy;
         (headers.XContentTypeOptions, headers.CacheControl) = ("nosniff", "no-store");
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
+        HttpExchange.Of(http).Failures = _failures;
         try
         {
             _policy.CheckHost(http.Request);
@@ -115,7 +118,7 @@ internal sealed class ConsoleEndpoints
                 ? ConsoleAssets.SendAsync(http.Response, asset) : ServeApiAsync(http, path[ApiPath.Length..]))
                 .ConfigureAwait(false);
         }
-        catch (Exception e) when (RefusalOf(e) is var (status, message))
+        catch (Exception e) when (RefusalOf(e, http) is var (status, message))
         {
             // A watch that fails has already sent its status. The browser starts it again when the response ends.
             if (http.Response.HasStarted) return;
@@ -161,13 +164,17 @@ internal sealed class ConsoleEndpoints
         request.Calls, request.Query.Keyspace, request.Query.Key, await request.ReadableAsync().ConfigureAwait(false))
         .ConfigureAwait(false);
 
-    private static (int Status, string Message)? RefusalOf(Exception e) => e switch
+    private static (int Status, string Message)? RefusalOf(Exception e, HttpContext http) => e switch
     {
         ConsoleRefusedException refused => (refused.Status, refused.Message),
         BadHttpRequestException bad => (bad.StatusCode, bad.Message),
         JsonException => (StatusCodes.Status400BadRequest, $"The request is not valid: {e.Message}"),
+        _ when !RequestFailures.IsIoError(e)
+            && HttpExchange.Of(http).Confine(e, "console", mayWrite: true) is { } unexpected =>
+            (StatusCodes.Status500InternalServerError, unexpected.Message),
         _ when Errors.StatusOf(e) is { } status => (status.StatusCode switch
         {
+            StatusCode.Internal => StatusCodes.Status500InternalServerError,
             StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
             StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
             StatusCode.Unavailable or StatusCode.DeadlineExceeded => StatusCodes.Status503ServiceUnavailable,

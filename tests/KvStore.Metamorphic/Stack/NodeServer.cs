@@ -39,7 +39,7 @@ internal sealed class NodeServer : IApiTransport, IDisposable
             new CallRecorder(new SlowCalls(NullLogger.Instance), clock), reports: null, disk, clock,
             CancellationToken.None);
         _api.Services.ServeThrough(this);
-        if (channels is not null) node.Forwarder.Start(_api.CreateFrameServer(clock, NullLogger.Instance));
+        if (channels is not null) node.Forwarder.Start(_api.CreateFrameServer(clock));
         Stopped = _stopped.Token;
         Invoker = _handlers.For(new Connection(Stopped));
     }

@@ -47,11 +47,23 @@ public sealed class AwaitedWriteTests
             (await Assert.ThrowsAsync<NodeException>(() => Soon(failed.Response))).Error.Code);
     }
 
+    [Fact]
+    public async Task A_write_that_cannot_be_recorded_fails_alone_with_an_unknown_outcome()
+    {
+        var broken = Write((in CommandResult _, ResponseHeader? _) => "", kind: (OperationKind)99);
+        var whole = Write((in CommandResult _, ResponseHeader? _) => "whole");
+        broken.Applied([new CommandResult(CommandStatus.Ok, new Revision(5))]);
+        whole.Applied([new CommandResult(CommandStatus.Ok, new Revision(6))]);
+        var error = (await Assert.ThrowsAsync<NodeException>(() => Soon(broken.Response))).Error;
+        Assert.Equal((NodeErrorReason.InternalError, true), (error.Reason, error.OutcomeUnknown));
+        Assert.Equal("whole", await Soon(whole.Response));
+    }
+
     private static Task<T> Soon<T>(Task<T> task) => task.WaitAsync(TimeSpan.FromMinutes(1));
 
-    private AwaitedWrite<T> Write<T>(ResponseFactory<T> respond) =>
+    private AwaitedWrite<T> Write<T>(ResponseFactory<T> respond, OperationKind kind = OperationKind.Put) =>
         new(_completions, Range, respond)
         {
-            Commands = default, Deadline = default, Begin = default, Kind = OperationKind.Put,
+            Commands = default, Deadline = default, Begin = default, Kind = kind,
         };
 }

@@ -76,6 +76,11 @@ internal sealed class Machines(SimulationRun run)
             run.Cluster.Trace.Line(() => $"node {node.Id} starts");
             CheckReplicas(node);
             node.Node.Failed += reason => run.Cluster.Clock.After(TimeSpan.Zero, () => Stopped(node, reason));
+            node.Node.RequestFailures.Reported += reason =>
+            {
+                if (node.IsUp && !IsExplained(node, reason))
+                    run.Findings.Report(Name, $"node {node.Id} has failed a request: {reason}");
+            };
         }
         catch (Exception refused) when (refused is not SimulationException)
         {

@@ -22,6 +22,14 @@ tests:
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreMajorityDown"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: [] }
+  - name: a request fails with an internal error
+    interval: 15s
+    input_series:
+      - { series: 'kvstore_internal_errors_total{instance="1"}', values: '0x8 1x80' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreInternalError"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [] }
   - name: a duplicate node is refused
     interval: 15s
     input_series:

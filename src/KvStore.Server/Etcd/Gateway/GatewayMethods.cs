@@ -2,6 +2,8 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using KvStore.Etcd.Json;
+using KvStore.Node;
+using KvStore.Node.Workers;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -33,18 +35,24 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
         foreach (var path in method.Paths) _handlers.Add(path, HandleAsync);
 
         Task HandleAsync(HttpContext http) => method.IsStream
-            ? StreamAsync<TResponse>(http, responses => ServeAsync(http, method, handler, responses))
-            : RespondAsync(http, ServeAsync(http, method, handler, responses: null));
+            ? StreamAsync<TResponse>(http, method, responses => ServeAsync(http, method, handler, responses))
+            : RespondAsync(http, method, ServeAsync(http, method, handler, responses: null));
     }
 
-    private static async Task RespondAsync<TResponse>(HttpContext http, Task<TResponse> serving)
+    /// <summary>Returns null if the client has disconnected, which <see cref="JsonGateway"/> handles.</summary>
+    private static Status? StatusOf(Exception failure, HttpContext http, ApiMethod method) => Errors.StatusOf(
+        !RequestFailures.IsIoError(failure)
+        && HttpExchange.Of(http).Confine(failure, method.FullName, method.MayWrite) is { } error
+            ? new NodeException(error) : failure);
+
+    private static async Task RespondAsync<TResponse>(HttpContext http, ApiMethod method, Task<TResponse> serving)
     {
         try
         {
             var response = (IMessage)(await serving.ConfigureAwait(false))!;
             await JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response)).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.StatusOf(e) is { } status)
+        catch (Exception e) when (StatusOf(e, http, method) is { } status)
         {
             await JsonResponses.WriteErrorAsync(http, status).ConfigureAwait(false);
         }
@@ -79,7 +87,8 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
         }
     }
 
-    private static async Task StreamAsync<TResponse>(HttpContext http, Func<IServerStreamWriter<TResponse>, Task> run)
+    private static async Task StreamAsync<TResponse>(HttpContext http, ApiMethod method,
+        Func<IServerStreamWriter<TResponse>, Task> run)
     {
         var responses = new Results<TResponse>(http);
         Status? error = null;
@@ -87,7 +96,7 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
         {
             await run(responses).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.StatusOf(e) is { } failed)
+        catch (Exception e) when (StatusOf(e, http, method) is { } failed)
         {
             error = failed;
         }

@@ -40,7 +40,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         {
             Volatile.Write(ref _usersChanged, 1);
             Wake();
-        });
+        }, error => _wakeUps.Writer.TryComplete(new NodeException(error)));
         var reading = ReadAsync(stream, ended.Token);
         try
         {
@@ -75,7 +75,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         catch (Exception e)
         {
             // The writing loop rethrows the exception.
-            _wakeUps.Writer.Complete(e);
+            _wakeUps.Writer.TryComplete(e);
         }
     }
 
