@@ -47,6 +47,13 @@ internal static class ErrorReasons
     public static bool NeedsSmallerRequest(Error error) => error.HasNeedsSmallerRequest ? error.NeedsSmallerRequest
         : error is { Code: ErrorCode.ResourceExhausted, Reason: ErrorReason.MemoryFull, RetryAfterMs: 0 };
 
+    /// <summary>
+    /// Nodes of release 0.7.0 and earlier report an unexpected exception as the status UNKNOWN with one of these texts.
+    /// A proxy's HTTP error has the same status, but another text.
+    /// </summary>
+    public static bool IsReleasedInternalError(string detail) =>
+        detail is "Exception was thrown by handler." or "the node that served the call has failed; see its log";
+
     /// <summary>Returns why the node is not ready.</summary>
     public static ErrorReason Of(StatusResponse status) => status.NotReadyCause != ErrorReason.Unspecified
         ? status.NotReadyCause

@@ -23,6 +23,12 @@ public enum Fate
     /// The node refuses the request without proposing it, because the cluster version in its map is too low.
     /// </summary>
     VersionTooLow,
+    /// <summary>The node reports an internal error of each operation, none of which had an effect.</summary>
+    InternalError,
+    /// <summary>The stream or call ends with an internal error after the operations took effect.</summary>
+    InternalErrorOfStream,
+    /// <summary>The handler throws after the operations took effect, as in release 0.7.0.</summary>
+    ThrowAfterApply,
 }
 
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
@@ -95,8 +101,7 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
                             }, fate));
                 }
                 OnBatch?.Invoke();
-                if (fate == Fate.BreakAfterApply)
-                    throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
+                BreakAfterApply(fate);
             }
             if (response.Results.Count > 0) await responseStream.WriteAsync(response);
         }
@@ -167,13 +172,24 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         if (fate == Fate.BreakBeforeApply)
             throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
         var result = Serve(operation, route, write, fate);
+        BreakAfterApply(fate);
+        return result.ResultCase == OperationResult.ResultOneofCase.Error ? throw Failed(result.Error) : result;
+    }
+
+    private static Error InternalError() =>
+        new() { Code = ErrorCode.Internal, Reason = ErrorReason.InternalError, Message = "a bug" };
+
+    private static void BreakAfterApply(Fate fate)
+    {
         if (fate == Fate.BreakAfterApply)
             throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
-        return result.ResultCase == OperationResult.ResultOneofCase.Error ? throw Failed(result.Error) : result;
+        if (fate == Fate.InternalErrorOfStream) throw Failed(InternalError());
+        if (fate == Fate.ThrowAfterApply) throw new InvalidOperationException("a bug");
     }
 
     private OperationResult Serve(Operation operation, Route route, WriteId? write, Fate fate)
     {
+        if (fate == Fate.InternalError) return new OperationResult { Id = operation.Id, Error = InternalError() };
         if (fate == Fate.Exhausted)
         {
             var full = FakeState.Error(operation.Id, ErrorCode.ResourceExhausted, "the queue is full");

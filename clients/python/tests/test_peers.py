@@ -1,6 +1,7 @@
 """The responses of proxies and of nodes that fail, which a local server imitates."""
 
 import asyncio
+import json
 import socket
 import ssl
 import subprocess
@@ -14,6 +15,8 @@ import pytest
 from kvstore import KvError, aio
 
 COUNT = b'HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{"count":7}'
+EMPTY_ERROR = b"HTTP/1.1 500 -\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+REFUSALS = json.loads((Path(__file__).parents[3] / "tests/clients/refusals.json").read_bytes())["rows"]
 
 
 def count(
@@ -59,12 +62,36 @@ def test_the_problem_document_of_a_proxy_is_retried() -> None:
     assert len(count([problem, COUNT])) == 2
 
 
-def test_the_refusal_of_a_standby_leaves_the_outcome_of_an_earlier_attempt_unknown() -> None:
-    problem = b'{"status":409,"code":"FAILED_PRECONDITION","reason":"STANDBY","detail":"","outcomeUnknown":false}'
-    head = b"HTTP/1.1 409 -\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(problem)
+def refusal(status: int, **members: object) -> bytes:
+    problem = json.dumps({"status": status, "detail": "", "outcomeUnknown": False} | members).encode()
+    head = b"HTTP/1.1 %d -\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
+    return head % (status, len(problem)) + problem
+
+
+def error_of_write(*responses: bytes) -> KvError:
     with pytest.raises(KvError) as raised:
-        count([b"", head + problem], call=lambda kv: kv.delete("key"))
-    assert (raised.value.reason, raised.value.outcome_unknown) == ("STANDBY", True)
+        count(responses, call=lambda kv: kv.delete("key"))
+    return raised.value
+
+
+@pytest.mark.parametrize("row", REFUSALS, ids=lambda row: f"{row['code']}-{row.get('reason')}")
+def test_the_outcome_of_a_lost_write_stays_unknown_unless_a_refusal_proves_it(row: dict[str, Any]) -> None:
+    # The delay exceeds the timeout, so a transient error ends the call too.
+    error = error_of_write(b"", refusal(409, code=row["code"], reason=row.get("reason"), retryAfterMs=10**9))
+    assert (error.code, error.outcome_unknown) == (row["code"], not row["provesNotApplied"])
+
+
+@pytest.mark.parametrize("is_unknown", [False, True])
+def test_an_internal_error_is_final_and_keeps_its_outcome(is_unknown: bool) -> None:
+    error = error_of_write(refusal(500, code="INTERNAL", reason="INTERNAL_ERROR", outcomeUnknown=is_unknown))
+    assert (error.reason, error.outcome_unknown) == ("INTERNAL_ERROR", is_unknown)
+
+
+def test_a_call_outlasts_the_errors_of_a_proxy_but_not_five_empty_ones() -> None:
+    page = b"HTTP/1.1 500 -\r\nContent-Length: 4\r\nConnection: close\r\n\r\ndown"
+    assert len(count([*[EMPTY_ERROR] * 4, page, COUNT])) == 6
+    error = error_of_write(*[EMPTY_ERROR] * 5, refusal(400, code="INVALID_ARGUMENT"))
+    assert (error.code, error.status, error.outcome_unknown) == ("UNAVAILABLE", 500, True)
 
 
 def test_the_user_in_a_url_is_sent_to_the_proxy() -> None:

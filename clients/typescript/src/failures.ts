@@ -11,6 +11,8 @@ const unsent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
 
 /** The code and the reason of a connection that was closed directly after the TLS handshake. */
 export const closedAfterHandshake = "CLOSED_AFTER_HANDSHAKE";
+/** The reason of the status 500 without content, with which nodes up to release 0.7.0 report an internal error. */
+export const emptyError = "EMPTY_ERROR";
 
 /** Returns the error that a reply without success reports. */
 export function replyError(reply: Reply, mayWrite: boolean): KvError {
@@ -27,6 +29,7 @@ export function replyError(reply: Reply, mayWrite: boolean): KvError {
   }
   return new KvError({
     code: status >= 500 || status === 429 ? "UNAVAILABLE" : "INTERNAL", status, outcomeUnknown: mayWrite,
+    reason: status === 500 && !reply.body.length ? emptyError : undefined,
     retryAfterMs: Number(reply.header("retry-after")) * 1000 || undefined,
     detail: `${endpoint.url} returned the status ${status} without an error of KvStore's HTTP API.`
       + (status === 421 ? " If the node requires TLS, use https://." : ""),

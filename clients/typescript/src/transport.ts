@@ -1,12 +1,10 @@
+import { Attempts } from "./attempts.js";
 import { toText } from "./bytes.js";
 import type { Connector, HttpRequest, Reply } from "./connector.js";
 import { Discovery, type NodesJson } from "./discovery.js";
 import { Endpoints, type Endpoint } from "./endpoints.js";
 import { KvError } from "./error.js";
-import {
-  abortError, certificateRefusal, closedAfterHandshake, connectionError, foreignReplyError, replyError, successorError,
-  withRefusal,
-} from "./failures.js";
+import { abortError, connectionError, foreignReplyError, replyError, successorError, withRefusal } from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
 import { LockNames } from "./lock-names.js";
 import { NodeConnector } from "./node-connector.js";
@@ -17,7 +15,7 @@ import { KeyPrefix } from "./prefix.js";
 import { SignIn } from "./sign-in.js";
 import { linkedController, onAbort } from "./signals.js";
 import { backoff, sleep, startNetworkTimer } from "./time.js";
-import { awaitsNewToken, tokenSource } from "./token-source.js";
+import { tokenSource } from "./token-source.js";
 import { CallSpan } from "./tracing.js";
 import { bodyOf, segment, targetOf, type Call } from "./wire.js";
 
@@ -134,13 +132,11 @@ export class Transport {
     const { waitMs = 0, signal } = call;
     const signIn = call.path === "tokens" ? undefined : this.#signIn;
     const deadline = performance.now() + waitMs + Math.min(this.timeoutMs, call.isWrite ? writeTimeoutMaxMs : Infinity);
-    let attemptMs = call.attemptTimeoutMs ?? this.#options.attemptTimeoutMs ?? 5000;
-    let [mayHaveApplied, hasNewToken] = [false, false];
-    let refusal: KvError | undefined;
-    let distrust: KvError | undefined;
-    let [closedHandshakes, closedSites] = [0, 0];
+    const attemptMs = call.attemptTimeoutMs ?? this.#options.attemptTimeoutMs ?? 5000;
+    const attempts = new Attempts(!!call.isWrite);
     let takeovers = call.takeovers ?? this.takeovers;
-    for (let failures = 0; ; failures++) {
+    for (;;) {
+      const { mayHaveApplied, failures } = attempts;
       let endpoint: Endpoint | undefined;
       let token: string | undefined;
       try {
@@ -158,51 +154,39 @@ export class Transport {
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
         this.#discovery.mark(request.headers);
-        const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
+        const limitMs = Math.min(waitMs + attemptMs * attempts.patience, deadline - performance.now());
         return await this.#attempt(call, request, limitMs, read);
       } catch (error) {
         if (error === signal?.reason) throw abortError(error, !!call.isWrite && (mayHaveApplied || !!endpoint));
         if (!(error instanceof KvError) || call.endpoint) throw error;
-        // A new connection to the same address can reach the cluster that takes writes now.
-        if (error.reason === "STANDBY" || error.reason === "OTHER_CLUSTER") this.#connector.closeIdle?.();
-        if (endpoint && error.reason === "STANDBY") {
-          this.endpoints.learn([]);
-          this.endpoints.failOver(endpoint);
-        }
-        mayHaveApplied ||= error.outcomeUnknown;
-        // These statuses report the write's result, which is the same for all attempts. A standby lacks it.
-        if (![404, 409, 412].includes(error.status ?? 0) || error.reason === "STANDBY")
-          error.outcomeUnknown = mayHaveApplied;
+        attempts.record(error, token);
         if (error.status === 401 && token) signIn?.discard(token);
-        if (error.status === 401 && token && !hasNewToken) {
-          hasNewToken = true;
-          continue;
-        }
+        if (attempts.isFirstRefusedToken(error, token)) continue;
+        this.#leaveClosedSite(error, endpoint);
         // The cluster has stored the refusal, and would repeat it even after it has opened.
-        if (error.reason === "STANDBY" && call.isWrite && !mayHaveApplied)
+        if (error.reason === "STANDBY" && call.isWrite && !attempts.mayHaveApplied)
           request.headers[sequenceHeader] = `${Number(request.headers[sequenceHeader]) + 1}`;
-        const canPass = error.isTransient
-          || error.reason === "STANDBY" && this.#discovery.mayFindOpenSite(++closedSites);
-        if (endpoint && error.code === "UNTRUSTED_CERTIFICATE") distrust = error;
-        else if (!canPass && !awaitsNewToken(error)) throw error;
-        if (error.status !== undefined) refusal = error;
-        if (!refusal && failures + 1 >= this.endpoints.count) this.#discovery.acceptStandby();
+        if (!attempts.canPass(error, !!endpoint, this.#discovery.mayFindOpenSite(attempts.closedSites))) throw error;
+        if (attempts.hasTriedAllInVain(this.endpoints.count)) this.#discovery.acceptStandby();
         if (endpoint && error.status !== 401 && takeovers === this.takeovers)
           this.endpoints.failOver(endpoint, causeToLog(error));
-        // Retries cannot repair a certificate. They are useful only while another node is trusted and answers.
-        if (distrust && !refusal && failures + 1 >= this.endpoints.count)
-          throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
-        // A node that stops can close one connection in the same way, but not several in a row.
-        if (error.reason === closedAfterHandshake && ++closedHandshakes >= this.endpoints.count + 2)
-          throw certificateRefusal(error);
-        if (error.code === "DEADLINE_EXCEEDED") attemptMs *= 2;
+        const final = attempts.finalError(error, this.endpoints.count);
+        if (final) throw final;
         const delayMs = (error.retryAfterMs ?? 0) + backoff(failures);
-        if (performance.now() + delayMs >= deadline) throw withRefusal(error, refusal);
+        if (performance.now() + delayMs >= deadline) throw withRefusal(error, attempts.refusal);
         await this.pause(delayMs, signal).catch((reason: unknown) => {
-          throw abortError(reason, mayHaveApplied);
+          throw abortError(reason, attempts.mayHaveApplied);
         });
       }
     }
+  }
+
+  #leaveClosedSite({ reason }: KvError, endpoint: Endpoint | undefined): void {
+    // A new connection to the same address can reach the cluster that takes writes now.
+    if (reason === "STANDBY" || reason === "OTHER_CLUSTER") this.#connector.closeIdle?.();
+    if (!endpoint || reason !== "STANDBY") return;
+    this.endpoints.learn([]);
+    this.endpoints.failOver(endpoint);
   }
 
   #attempt<T>(call: Call, request: HttpRequest, limitMs: number, read: Reader<T>): Promise<T> {

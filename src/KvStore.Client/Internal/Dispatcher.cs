@@ -222,6 +222,7 @@ internal sealed class Dispatcher
         switch (failure.Code)
         {
             case var _ when operation.MayBeApplied && _writeIds == WriteIdSource.None:
+            case var _ when operation.LastFailure.KeepsFailingNodes:
                 Fail(operation, failure);
                 break;
             case ErrorCode.EpochNotMatch or ErrorCode.NotLeader when !failure.Denied:

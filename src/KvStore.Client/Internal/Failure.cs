@@ -7,6 +7,12 @@ namespace KvStore.Client.Internal;
 /// <summary>The reason why one attempt of a call failed.</summary>
 internal sealed record Failure(ErrorCode Code, string Message)
 {
+    /// <summary>
+    /// Another node may serve a call on which one has failed, but a call that fails everywhere must not circle until
+    /// its deadline.
+    /// </summary>
+    private const int NodeFaultsMax = 5;
+
     public KvErrorReason Reason { get; init; }
     /// <summary>Whether the attempt's write may have been proposed, and may therefore still take effect.</summary>
     public bool OutcomeUnknown { get; init; }
@@ -38,9 +44,21 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public bool HasSlowNode { get; init; }
     /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
     public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
+    /// <summary>Whether no earlier attempt with the same write id was applied either.</summary>
+    public bool ProvesNotApplied =>
+        Reported is { } error && RefusalProof.ProvesNotApplied(error.Code, ErrorReasons.Of(error));
+
+    /// <summary>Whether a node had an unexpected exception, which this call may or may not have caused.</summary>
+    public bool IsNodeFault { get; init; }
+    /// <summary>Whether the call has met so many such exceptions that it is probably their cause.</summary>
+    public bool KeepsFailingNodes => NodeFaults >= NodeFaultsMax;
+    /// <summary>The number of node faults among the attempts that <see cref="After"/> has linked.</summary>
+    private int NodeFaults { get; init; }
+
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>
-    public bool IsTransient => !IsFinal && !NeedsSmallerRequest && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
-        or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
+    public bool IsTransient => !IsFinal && !NeedsSmallerRequest && !KeepsFailingNodes
+        && Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch
+            or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
     /// <summary>Whether a deletion needs more memory than the node has free, so the caller must split it.</summary>
     private bool NeedsSmallerRequest => Reported is { } error && ErrorReasons.NeedsSmallerRequest(error);
@@ -84,9 +102,20 @@ internal sealed record Failure(ErrorCode Code, string Message)
         };
 
     /// <summary>
+    /// Returns the failure of each call on a stream that has ended with this one. An internal error does not show which
+    /// of the calls has caused it, or how far the others have come.
+    /// </summary>
+    public Failure OfSharedStream() => Reason != KvErrorReason.InternalError ? this
+        : this with { Code = ErrorCode.Unavailable, Reported = null, OutcomeUnknown = true, IsNodeFault = true };
+
+    /// <summary>Adds what the call's earlier attempts have shown.</summary>
+    public Failure After(Failure? previous) => (previous?.NodeFaults ?? 0) + (IsNodeFault ? 1 : 0) is > 0 and var faults
+        ? WithCause(previous) with { NodeFaults = faults } : WithCause(previous);
+
+    /// <summary>
     /// If this failure is a timeout without a known cause, attaches the previous attempt's failure as its cause.
     /// </summary>
-    public Failure After(Failure? previous) =>
+    private Failure WithCause(Failure? previous) =>
         this is { Code: ErrorCode.DeadlineExceeded, Reason: KvErrorReason.None }
         && (previous is { Code: ErrorCode.DeadlineExceeded } ? previous.Earlier : previous) is { } earlier
             ? this with

@@ -13,16 +13,15 @@ internal static class FailureTranslation
     /// <summary>Creates the exception for an operation that has failed and cannot be retried.</summary>
     public static KvException ToException(Operation operation, Failure failure)
     {
-        // An error from the state machine proves that the write was not applied, even if an earlier attempt had an
-        // unknown outcome. All attempts have the same write id, so if one had been applied, the state machine would
-        // have returned that attempt's result instead. A closed cluster refuses a transaction before it looks for that.
-        var fromApply = !failure.IsVersionRefusal && failure.Reason != KvErrorReason.Standby
-            && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
-                or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;
+        // Only a node that gives the reason of an internal error has determined its outcome.
+        var isUnexplained = failure is { Code: ErrorCode.Internal, Reason: not KvErrorReason.InternalError };
         var unknown = operation.IsWrite
-            && (failure.OutcomeUnknown || (operation.MayBeApplied && !fromApply) || failure.Code == ErrorCode.Internal);
-        return ToException(failure, Describe(operation, failure.Message),
-            unknown ? KvOutcome.Unknown : KvOutcome.NotApplied);
+            && (failure.OutcomeUnknown || isUnexplained || (operation.MayBeApplied && !failure.ProvesNotApplied));
+        var message = Describe(operation, failure.Message);
+        if (unknown && (failure.Code == ErrorCode.Internal || failure.IsNodeFault))
+            message += "; the write may or may not have taken effect";
+        else if (unknown && !failure.OutcomeUnknown) message += "; an earlier attempt may have taken effect";
+        return ToException(failure, message, unknown ? KvOutcome.Unknown : KvOutcome.NotApplied);
     }
 
     public static KvException ToException(Failure failure, string message, KvOutcome outcome)
@@ -62,7 +61,7 @@ internal static class FailureTranslation
             ErrorCode.LeaseElsewhere => new KvPreconditionFailedException(message, outcome, cause),
             ErrorCode.NotColocated =>
                 new KvNotColocatedException(message, failure.Key, failure.OtherKey, outcome, cause),
-            _ => new KvInternalException(message, outcome, cause),
+            _ => new KvInternalException(message, outcome, cause) { Reason = reason },
         };
     }
 

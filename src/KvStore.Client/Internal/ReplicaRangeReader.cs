@@ -28,6 +28,7 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (cursor, deadline) = (begin(), dispatcher.DeadlineAfter(options.Timeout));
+        Failure? previous = null;
         for (var attempt = 0; !cursor.IsAtEnd; attempt++)
         {
             using var call = Call(cursor, attempt, revision, byRevision, cancellationToken);
@@ -47,11 +48,12 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
                 {
                     DiscardedRevision = piece.DiscardedRevision, Resume = byRevision ? cursor.ToToken() : default,
                 };
-                deadline = dispatcher.DeadlineAfter(options.Timeout);
+                (deadline, previous) = (dispatcher.DeadlineAfter(options.Timeout), null);
             }
             if (call is not null && failure is null) continue;
             if (dispatcher.MayRefuseAfter(attempt)) dispatcher.Topology.Current.RequireKeyspace(range);
             failure ??= new Failure(ErrorCode.Unavailable, "no replica of the range is known");
+            previous = failure = failure.After(previous);
             if (!failure.IsTransient || dispatcher.Now >= deadline)
                 throw FailureTranslation.ToException(failure, $"{What}: {failure.Message}", KvOutcome.NotApplied);
             await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);

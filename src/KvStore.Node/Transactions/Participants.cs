@@ -119,6 +119,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
         {
             ({ Code: NodeErrorCode.DeadlineExceeded }, _) => (NodeErrorCode.DeadlineExceeded,
                 "the deadline passed while they were locked by other transactions, or the group did not respond"),
+            ({ Reason: NodeErrorReason.InternalError }, _) => (NodeErrorCode.Internal, error.Message),
             ({ } other, _) => (NodeErrorCode.Unavailable, other.Message),
             (_, CommandStatus.ResourceExhausted) => (NodeErrorCode.ResourceExhausted,
                 NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result,

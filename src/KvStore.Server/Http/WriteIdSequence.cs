@@ -39,6 +39,7 @@ internal sealed class WriteIdSequence(CallInvoker node, WriteId first) : Interce
                 return response;
             }
             // The state machine has refused the write and stored that result, after which a recipe may make another.
+            // Unlike RefusalProof, this list must never change, because all releases must number the writes alike.
             catch (RpcException e) when (Errors.Of(e) is
             {
                 Code: NodeErrorCode.FailedPrecondition or NodeErrorCode.NotColocated or NodeErrorCode.LeaseNotFound,

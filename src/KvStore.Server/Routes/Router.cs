@@ -108,7 +108,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             }
         }
         catch (Exception e) when (search.LostWrite is { } lost && Errors.IsCallError(e)
-            && !ProvesNoEffect(Errors.Of(e)))
+            && !HoldsAfterLostWrite(Errors.Of(e)))
         {
             throw new NodeException(lost);
         }
@@ -187,15 +187,12 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             node.NodeToAsk(group, NodeId.None, _turns.AddOrUpdate(group, 0, static (_, n) => (n + 1) & int.MaxValue)));
 
     /// <summary>
-    /// Whether the error also holds for an earlier attempt with the same write id. The state machine would otherwise
-    /// have returned the stored result of that attempt.
+    /// Whether the error of a repeated write also describes its lost attempt. It must either prove that no attempt was
+    /// applied, or admit an unknown outcome and be final, so that the caller has no reason to repeat the write.
     /// </summary>
-    private static bool ProvesNoEffect(NodeError? error) => error is
-    {
-        Reason: not NodeErrorReason.ClusterVersionTooLow,
-        Code: NodeErrorCode.FailedPrecondition or NodeErrorCode.Fenced or NodeErrorCode.LockNotFound
-            or NodeErrorCode.NotColocated or NodeErrorCode.QuotaExceeded or NodeErrorCode.LeaseNotFound,
-    } or { Reason: NodeErrorReason.IdempotencyKeyReused };
+    public static bool HoldsAfterLostWrite(NodeError? error) => error is not null
+        && (RefusalProof.ProvesNotApplied((Protocol.V1.ErrorCode)error.Code, (Protocol.V1.ErrorReason)error.Reason)
+            || error is { OutcomeUnknown: true, Code: NodeErrorCode.Internal or NodeErrorCode.FailedPrecondition });
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,

@@ -10,9 +10,9 @@ using V3 = KvStore.Etcd.V3;
 namespace KvStore.Metamorphic.Failover;
 
 /// <summary>
-/// Writes through all nodes while leaders fail and frames are lost. Each write has a key of its own, whose version
-/// shows how often the write was applied: once if it was acknowledged, never if it was refused, and at most once if its
-/// outcome was unknown. The callers never retry, so only the nodes can repeat a write.
+/// Writes through all nodes while leaders fail, frames are lost, and the cluster is closed as in a switchover. Each
+/// write has keys of its own, whose versions show how often it was applied: once if it was acknowledged, never if it
+/// was refused, and at most once if its outcome was unknown. The callers never retry, so only the nodes repeat a write.
 /// </summary>
 internal sealed class FailoverRun(ulong seed, ReplicatedCluster cluster)
 {
@@ -22,7 +22,7 @@ internal sealed class FailoverRun(ulong seed, ReplicatedCluster cluster)
     private readonly List<Write> _writes = [];
     private bool _isCalm;
 
-    private enum Kind { Plain, WithId, Etcd }
+    private enum Kind { Plain, WithId, Etcd, AcrossGroups }
 
     private enum Result { Unknown, Acknowledged, Refused }
 
@@ -41,14 +41,15 @@ internal sealed class FailoverRun(ulong seed, ReplicatedCluster cluster)
         foreach (var node in cluster.World.Nodes) cluster.Start(node);
         await cluster.WaitUntilReadyAsync();
         await cluster.Time.PassAsync(1);
+        await SplitAsync();
         List<OpenSessionResponse> sessions = [];
-        while (sessions.Count < Callers)
+        while (sessions.Count <= Callers)
             sessions.Add(await new Kv.KvClient(AnyChannel())
                 .OpenSessionAsync(new() { Key = ByteString.CopyFromUtf8("k") }));
 
-        await Task.WhenAll(sessions.Select(CallAsync).Append(DisturbAsync()));
+        await Task.WhenAll(sessions.Skip(1).Select(CallAsync).Append(DisturbAsync(sessions[0])));
         await cluster.WaitUntilReadyAsync();
-        foreach (var write in _writes) Check(write, await CountApplicationsAsync(write));
+        foreach (var write in _writes) await CheckAsync(write);
 
         var (frames, grpc) = (cluster.CountForwarded(ForwardingWay.Frame), cluster.CountForwarded(ForwardingWay.Grpc));
         if (frames == 0 || grpc == 0 || _writes.Where(write => write.Result == Result.Acknowledged)
@@ -61,9 +62,39 @@ internal sealed class FailoverRun(ulong seed, ReplicatedCluster cluster)
 
     private MemoryChannel AnyChannel() => cluster.ChannelTo(_random.Pick(cluster.World.Nodes));
 
-    private async Task DisturbAsync()
+    /// <summary>Moves the second keys of the transactions to another group.</summary>
+    private async Task SplitAsync()
+    {
+        var split = new SplitRangeRequest { Key = ByteString.CopyFromUtf8("z"), RequestId = 1 };
+        while (!(await new Ranges.RangesClient(AnyChannel()).SplitAsync(split)).Done) await cluster.Time.PassAsync(0.1);
+        await cluster.Time.PassAsync(0.5);
+        if (cluster.World.RangeOf("k").Group == cluster.World.RangeOf("z").Group)
+            throw new ViolationException("the split has left both keys in one group");
+    }
+
+    /// <summary>
+    /// Closes the cluster while the replies to one node are lost, so that the node repeats writes that have committed.
+    /// </summary>
+    private async Task CloseAndReopenAsync(OpenSessionResponse session)
+    {
+        var world = cluster.World;
+        var relay = world.Nodes.MinBy(node => world.Map.Groups.Count(group => node.Node.Leads(group.Id)))!;
+        var others = world.Nodes.Where(node => node != relay).ToList();
+        var standby = new Standby.StandbyClient(cluster.ChannelTo(_random.Pick(others)));
+        foreach (var other in others) world.Network.Cut(other.Id, relay.Id);
+        var write = WriteAsync(Kind.AcrossGroups, cluster.ChannelTo(relay), session, sequence: 1);
+        await cluster.Time.PassAsync(_random.Next(200) / 1e3);
+        await standby.SetRoleAsync(new() { Next = new() { Kind = ClusterRoleKind.ReadOnly, Fence = 1 } });
+        world.Network.Heal();
+        await write;
+        await standby.SetRoleAsync(new() { ExpectedFence = 1, Next = new() { Fence = 2 } });
+    }
+
+    private async Task DisturbAsync(OpenSessionResponse session)
     {
         var (world, time) = (cluster.World, cluster.Time);
+        await time.PassAsync(0.3);
+        await CloseAndReopenAsync(session);
         world.Network.Weather = new NetworkWeather(LostOfThousand: _random.Pick([10, 30]), RepeatedOfThousand: 5,
             ReorderedOfThousand: 5, DelayMicrosecondsMax: 2000);
         for (var fault = 0; fault < Faults; fault++)
@@ -85,44 +116,66 @@ internal sealed class FailoverRun(ulong seed, ReplicatedCluster cluster)
     {
         for (var sequence = 1UL; !_isCalm; sequence++)
         {
-            var write = new Write(ByteString.CopyFromUtf8($"k{_writes.Count}"), _random.Pick(Enum.GetValues<Kind>()));
-            _writes.Add(write);
-            var id = write.Kind != Kind.WithId ? null : new WriteId
-            {
-                SessionGroup = session.SessionGroup, SessionIndex = session.SessionIndex, Sequence = sequence,
-                LowestAwaited = sequence,
-            };
-            try
-            {
-                if (write.Kind == Kind.Etcd) await new V3.KV.KVClient(AnyChannel()).PutAsync(new() { Key = write.Key });
-                else await new Kv.KvClient(AnyChannel()).PutAsync(new() { Key = write.Key, WriteId = id });
-                write.Result = Result.Acknowledged;
-                // A read through any other node must already see the write.
-                Check(write, await CountApplicationsAsync(write));
-            }
-            catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
-            {
-                if (write.Result == Result.Unknown && Errors.Of(e) is { OutcomeUnknown: false })
-                    write.Result = Result.Refused;
-            }
+            await WriteAsync(_random.Pick(Enum.GetValues<Kind>()), AnyChannel(), session, sequence);
             await cluster.Time.PassAsync(_random.Next(60) / 1e3);
         }
     }
 
-    private async Task<long> CountApplicationsAsync(Write write) => write.Kind == Kind.Etcd
-        ? (await new V3.KV.KVClient(AnyChannel()).RangeAsync(new() { Key = write.Key })).Kvs.Sum(kv => kv.Version)
-        : (long)((await new Kv.KvClient(AnyChannel()).GetAsync(new() { Key = write.Key })).Kv?.Version ?? 0);
-
-    private static void Check(Write write, long applications)
+    private async Task WriteAsync(Kind kind, MemoryChannel channel, OpenSessionResponse session, ulong sequence)
     {
-        if ((write.Result, applications) is not ((Result.Acknowledged, 1) or (Result.Refused, 0)
-            or (Result.Unknown, 0 or 1)))
-            throw new ViolationException($"the {write.Kind} write of {write.Key.ToStringUtf8()} was {write.Result}, "
-                + $"but applied {applications} times");
+        var write = new Write(_writes.Count, kind);
+        _writes.Add(write);
+        var id = new WriteId
+        {
+            SessionGroup = session.SessionGroup, SessionIndex = session.SessionIndex, Sequence = sequence,
+            LowestAwaited = sequence,
+        };
+        try
+        {
+            await SendAsync(write, channel, id);
+            write.Result = Result.Acknowledged;
+            // A read through any other node must already see the write.
+            await CheckAsync(write);
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded
+            || Errors.Of(e) is { Reason: Node.NodeErrorReason.Standby })
+        {
+            if (write.Result == Result.Unknown && Errors.Of(e) is { OutcomeUnknown: false })
+                write.Result = Result.Refused;
+        }
     }
 
-    private sealed record Write(ByteString Key, Kind Kind)
+    private static Task SendAsync(Write write, MemoryChannel channel, WriteId id) => write.Kind switch
     {
+        Kind.Etcd => new V3.KV.KVClient(channel).PutAsync(new() { Key = write.Keys[0] }).ResponseAsync,
+        Kind.AcrossGroups => new Kv.KvClient(channel).TransactionAsync(new()
+        {
+            AcrossRanges = true, WriteId = id,
+            Success = { write.Keys.Select(key => new TransactionOperation { Put = new() { Key = key } }) },
+        }).ResponseAsync,
+        _ => new Kv.KvClient(channel)
+            .PutAsync(new() { Key = write.Keys[0], WriteId = write.Kind == Kind.WithId ? id : null }).ResponseAsync,
+    };
+
+    private async Task CheckAsync(Write write)
+    {
+        foreach (var key in write.Keys)
+        {
+            var applications = write.Kind == Kind.Etcd
+                ? (await new V3.KV.KVClient(AnyChannel()).RangeAsync(new() { Key = key })).Kvs.Sum(kv => kv.Version)
+                : (long)((await new Kv.KvClient(AnyChannel()).GetAsync(new() { Key = key })).Kv?.Version ?? 0);
+            if ((write.Result, applications) is not ((Result.Acknowledged, 1) or (Result.Refused, 0)
+                or (Result.Unknown, 0 or 1)))
+                throw new ViolationException($"the {write.Kind} write of {key.ToStringUtf8()} was {write.Result}, "
+                    + $"but applied {applications} times");
+        }
+    }
+
+    private sealed record Write(int Number, Kind Kind)
+    {
+        public ByteString[] Keys { get; } =
+            [.. (Kind == Kind.AcrossGroups ? "kz" : "k").Select(first => ByteString.CopyFromUtf8($"{first}{Number}"))];
+
         public Result Result { get; set; }
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ReplicatedCluster : IDisposable
         {
             Configure = options => options with
             {
-                ReplicasPerGroup = 3,
+                ReplicasPerGroup = 3, DataGroups = 3,
                 Founders =
                     [.. options.Founders.Select(node => node with { ClientAddress = Address })],
             },

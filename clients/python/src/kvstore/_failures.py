@@ -11,6 +11,9 @@ from ._settings import Endpoint
 from ._wire import Json
 
 UNTRUSTED = "UNTRUSTED_CERTIFICATE"
+CLOSED_AFTER_HANDSHAKE = "CLOSED_AFTER_HANDSHAKE"
+EMPTY_ERROR = "EMPTY_ERROR"
+"""The reason of the status 500 without content, with which nodes up to release 0.7.0 report an internal error."""
 
 # The arguments behind the names with which the HTTP API starts a message.
 _ARGUMENTS = {
@@ -72,12 +75,14 @@ def response_error(response: Response, *, may_write: bool) -> KvError:
             return KvError.from_problem(_reword(json.loads(response.content)))
     status = response.status
     hint = " The port may require https://." if status == 421 else ""
-    return KvError(
+    error = KvError(
         "UNAVAILABLE" if status >= 500 or status == 429 else "INTERNAL",
         f"{response.endpoint.url} returned the status {status} without an error of KvStore's HTTP API.{hint}",
         status=status,
         outcome_unknown=may_write,
     )
+    error.reason = EMPTY_ERROR if status == 500 and not response.content else None
+    return error
 
 
 def _reword(problem: Json) -> Json:

@@ -7,11 +7,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from . import _clock
+from ._attempts import Attempts
 from ._call import Call
 from ._codec import Codec
 from ._discovery import Discovery
 from ._errors import KvError
-from ._failures import UNTRUSTED, foreign_response_error, network_error, response_error, successor_error
+from ._failures import CLOSED_AFTER_HANDSHAKE, foreign_response_error, network_error, response_error, successor_error
 from ._json import dumps
 from ._origin import is_event_stream, is_from_node
 from ._prefix import KeyPrefix
@@ -19,7 +20,7 @@ from ._process import ProcessState
 from ._response import Response
 from ._runtime import Runtime
 from ._settings import Endpoint, Settings
-from ._tokens import TokenSource, awaits_new_token
+from ._tokens import TokenSource
 from ._wire import segment
 
 if TYPE_CHECKING:
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
 _WRITE_TIMEOUT_MAX = 240
 _SEQUENCE = "Idempotency-Sequence"
 _SEQUENCE_MAX = 1_000_000
-_CLOSED_AFTER_HANDSHAKE = "CLOSED_AFTER_HANDSHAKE"
 
 
 def backoff(failures: int) -> float:
@@ -124,8 +124,7 @@ class Transport:
     async def _retry(self, call: Call, timeout: float, span: "Span | None") -> Response:
         body = dumps(call.body) if isinstance(call.body, dict) else call.body or b""
         process, deadline = self.process, _clock.after(call.wait + timeout)
-        may_have_applied = has_new_token = has_answer = False
-        failures, refusals, closed_sites, patience = 0, 0, 0, 1
+        attempts = Attempts()
         takeovers = self.takeovers if call.takeovers is None else call.takeovers
         while True:
             endpoint = token = None
@@ -133,60 +132,55 @@ class Transport:
                 if self.settings.signs_in and call.path != "tokens":
                     token = self._current_token or await self._sign_in(call, deadline)
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
-                if may_have_applied and _clock.now() >= deadline:
+                if attempts.may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
                 self._discovery.mark(process, call)
                 if takeovers != self.takeovers:
-                    if call.takeovers is not None or (may_have_applied and call.is_write):
+                    if call.takeovers is not None or (attempts.may_have_applied and call.is_write):
                         raise successor_error()
                     takeovers = self.takeovers
                 endpoint = call.endpoint or process.endpoint
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
                     span.set_attributes(address)
-                    span.add_event("attempt", address | {"kvstore.attempt": failures + 1})
-                return await self._attempt(call, body, token, endpoint, patience, deadline)
+                    span.add_event("attempt", address | {"kvstore.attempt": attempts.failures + 1})
+                return await self._attempt(call, body, token, endpoint, attempts.patience, deadline)
             except KvError as error:
-                may_have_applied |= error.outcome_unknown
-                has_answer |= error.status is not None
-                # These statuses report the write's result, which is the same for all attempts. A standby lacks it.
-                if error.status not in (404, 409, 412) or error.reason == "STANDBY":
-                    error.outcome_unknown = may_have_applied
-                if error.status == 401 and self._token == token:
-                    self._token = None
-                if error.status == 401 and token and not has_new_token:
-                    has_new_token = True
+                attempts.record(call, error, token)
+                self._prepare_retry(call, error, token, attempts)
+                if attempts.is_first_refused_token(error, token):
                     continue
-                can_pass = error.is_transient or error.code == UNTRUSTED or awaits_new_token(error)
-                if error.reason == "STANDBY":
-                    closed_sites += 1
-                    can_pass |= self._discovery.may_find_open_site(process, closed_sites)
-                    # The cluster has stored the refusal, and would repeat it even after it has opened.
-                    if call.is_write and not may_have_applied:
-                        call.headers[_SEQUENCE] = str(int(call.headers[_SEQUENCE]) + 1)
-                elif not has_answer and failures + 1 >= len(process.endpoints):
-                    self._discovery.accept_standby(process)
                 # A sign-in with a password has already made its own retries.
-                if not (endpoint or self._token_source) or call.endpoint or not can_pass:
+                if not (endpoint or self._token_source) or call.endpoint:
                     raise
+                if final := self._final_error(error, attempts):
+                    raise final from final.__cause__
                 if span:
-                    span.add_event("attempt failed", {"kvstore.attempt": failures + 1, "error.type": error.code})
-                # A node that is stopping also closes new connections, but it does not do so again and again.
-                refusals += error.reason == _CLOSED_AFTER_HANDSHAKE
-                if refusals > len(process.endpoints) + 1 and not self._has_connected:
-                    raise KvError(UNTRUSTED, error.detail, outcome_unknown=may_have_applied) from error.__cause__
-                # One node can have a bad certificate, but waiting does not help if no other node answers either.
-                if error.code == UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
-                    raise
+                    failed: dict[str, str | int] = {"kvstore.attempt": attempts.failures + 1, "error.type": error.code}
+                    span.add_event("attempt failed", failed)
                 if endpoint and error.status != 401 and takeovers == self.takeovers:
                     process.fail_over(endpoint, error)
-                if error.code == "DEADLINE_EXCEEDED":
-                    patience *= 2
-                delay = error.retry_after + backoff(failures)
+                delay = error.retry_after + backoff(attempts.failures)
                 if _clock.after(delay) >= deadline or (call.is_wanted and not call.is_wanted()):
                     raise
-            failures += 1
+            attempts.failures += 1
             await process.runtime.sleep(delay)
+
+    def _prepare_retry(self, call: Call, error: KvError, token: str | None, attempts: Attempts) -> None:
+        """Replaces what a failed attempt has shown to be useless: the token, the sequence number or the site."""
+        if error.status == 401 and self._token == token:
+            self._token = None
+        # The cluster has stored the refusal, and would repeat it even after it has opened.
+        if error.reason == "STANDBY" and call.is_write and not attempts.may_have_applied:
+            call.headers[_SEQUENCE] = str(int(call.headers[_SEQUENCE]) + 1)
+        if attempts.has_tried_all_in_vain(len(self.process.endpoints)):
+            self._discovery.accept_standby(self.process)
+
+    def _final_error(self, error: KvError, attempts: Attempts) -> KvError | None:
+        has_open_site = self._discovery.may_find_open_site(self.process, attempts.closed_sites)
+        return attempts.final_error(
+            error, nodes=len(self.process.endpoints), has_connected=self._has_connected, has_open_site=has_open_site
+        )
 
     async def _attempt(
         self, call: Call, body: bytes, token: str | None, endpoint: Endpoint, patience: int, deadline: float
@@ -216,7 +210,7 @@ class Transport:
             self.runtime.pool.discard(endpoint)
             error = network_error(endpoint, cause, outcome_unknown=may_write)
             if self.settings.has_tls_settings and not response.status and error.code == "UNAVAILABLE":
-                error.reason = _CLOSED_AFTER_HANDSHAKE
+                error.reason = CLOSED_AFTER_HANDSHAKE
                 error.detail += ". A node closes the connection if the client certificate is missing or not trusted."
             raise error from cause
         finally:

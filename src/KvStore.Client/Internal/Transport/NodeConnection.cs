@@ -79,7 +79,8 @@ internal sealed class NodeConnection
     {
         lock (_gate)
         {
-            _lastFailure = failure;
+            // The calls that meet the backoff have not reached the node, so they cannot have caused its fault.
+            _lastFailure = failure with { IsNodeFault = false };
             Volatile.Write(ref _backoffUntil, now + _backoff.Ticks(_failures++));
         }
         Probe.ConnectionLost();

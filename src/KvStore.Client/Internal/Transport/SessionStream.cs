@@ -271,7 +271,7 @@ internal sealed class SessionStream
             _slots.Take(static _ => true, _ended);
             unanswered = _ended.Count;
         }
-        var failure = FailureReader.Read(cause, _connection.Address);
+        var failure = FailureReader.Read(cause, _connection.Address).OfSharedStream();
         Log.StreamEnded(_dispatcher.Log, _connection.Address, unanswered, failure.Message);
         _connection.Rest(failure, _dispatcher.Now);
         _call.Dispose();

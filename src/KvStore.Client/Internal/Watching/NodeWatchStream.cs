@@ -87,7 +87,7 @@ internal sealed class NodeWatchStream
         catch (Exception e)
         {
             // Any write error makes the stream unusable, so it is closed and its watches receive the error.
-            End(FailureReader.Read(e, _connection.Address));
+            End(FailureReader.Read(e, _connection.Address).OfSharedStream());
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class NodeWatchStream
         catch (Exception e)
         {
             // Any read error closes the stream, so that no watch keeps waiting for updates.
-            End(FailureReader.Read(e, _connection.Address));
+            End(FailureReader.Read(e, _connection.Address).OfSharedStream());
         }
     }
 

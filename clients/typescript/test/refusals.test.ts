@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+import { createServer, type ServerResponse } from "node:http";
+import { Client, type KvError } from "@kvstore/client";
+import { expect, onTestFinished, test } from "vitest";
+import { listen } from "./fake-node.js";
+
+type Answer = (response: ServerResponse) => unknown;
+interface Row { code: string; reason?: string; provesNotApplied: boolean }
+
+// The tests run in a copy of this directory, beside a copy of tests/clients.
+const { rows } = JSON.parse(readFileSync(new URL("../refusals.json", import.meta.url), "utf8")) as { rows: Row[] };
+const lost: Answer = response => response.destroy();
+const empty: Answer = response => response.writeHead(500).end();
+const refusal = (status: number, members: object): Answer => response => response
+  .writeHead(status, { "Content-Type": "application/problem+json" })
+  .end(JSON.stringify({ status, detail: "", ...members }));
+
+/** Returns the error of a write whose attempts get these answers. */
+async function errorOfWrite(...answers: Answer[]): Promise<KvError> {
+  const address = await listen(createServer((_, response) => void answers.shift()?.(response)));
+  const kv = new Client(`http://${address}`,
+    { spread: false, timeoutMs: 60_000, attemptTimeoutMs: 60_000, logger: { warn: () => undefined } });
+  onTestFinished(() => kv.close());
+  return kv.delete("key").then(() => expect.unreachable(), (error: unknown) => error as KvError);
+}
+
+test.for(rows)("after a lost write, $code with $reason proves only what the vectors say", async row => {
+  // The delay exceeds the timeout, so a transient error ends the call too.
+  expect(await errorOfWrite(lost, refusal(409, { code: row.code, reason: row.reason, retryAfterMs: 1e9 })))
+    .toMatchObject({ code: row.code, outcomeUnknown: !row.provesNotApplied });
+});
+
+test.for([false, true])("an internal error is final and keeps its outcome", async outcomeUnknown => {
+  const problem = { code: "INTERNAL", reason: "INTERNAL_ERROR", outcomeUnknown };
+  expect(await errorOfWrite(refusal(500, problem))).toMatchObject(problem);
+});
+
+test("a call outlasts the errors of a proxy, but not five empty ones", async () => {
+  const page: Answer = response => response.writeHead(500).end("down");
+  const last = refusal(400, { code: "INVALID_ARGUMENT" });
+  expect(await errorOfWrite(empty, empty, empty, empty, page, last)).toMatchObject({ status: 400 });
+  expect(await errorOfWrite(empty, empty, empty, empty, empty, last))
+    .toMatchObject({ code: "UNAVAILABLE", status: 500, outcomeUnknown: true });
+});
