@@ -103,7 +103,7 @@ internal sealed class NodeRuntime
             group => View.FindApplier(group), ReplicaRemoved, logger);
 
         LeaseTrust = new LeaseReadSwitch(options.LeaseReads);
-        var promiseLimit = new PromiseLimit(options, services.FileSystem, time.Now, logger);
+        var promiseLimit = new PromiseLimit(options, directory, services.FileSystem, time.Now, logger);
         _background.AddTimer(promiseLimit.LowerWhenDue);
         CallWorkers = new CallWorkers(options.ReplicaLoops, (all, number) =>
             new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure, all, number));

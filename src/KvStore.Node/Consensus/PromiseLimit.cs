@@ -33,19 +33,20 @@ internal sealed class PromiseLimit
     private readonly uint _limit;
     private MonotonicTime? _lowerAt;
 
-    public PromiseLimit(NodeOptions options, IFileSystem fileSystem, MonotonicTime now, ILogger logger)
+    public PromiseLimit(NodeOptions options, DataDirectory directory, IFileSystem fileSystem, MonotonicTime now,
+        ILogger logger)
     {
-        (_fileSystem, _directory, _logger) = (fileSystem, options.DataDirectory, logger);
+        (_fileSystem, _directory, _logger) = (fileSystem, directory.Path, logger);
         _configured = (uint)Math.Min(options.ElectionTimeoutMin.TotalMicroseconds, MicrosecondsMax);
         var stored = Read();
-        Earlier = TimeSpan.FromMicroseconds(stored ?? MicrosecondsMax);
+        Earlier = TimeSpan.FromMicroseconds(directory.Groups().Count == 0 ? 0 : stored ?? MicrosecondsMax);
         if (_configured > stored && TryWrite()) stored = _configured;
         else if (stored is null || _configured < stored) _lowerAt = now + Earlier;
         // No leader may rely on the clock of a node whose operator does not trust it.
         _limit = options.LeaseReads ? Math.Min(_configured, stored ?? MicrosecondsMax) : 0;
     }
 
-    /// <summary>The longest promise that an earlier process of this node may have sent.</summary>
+    /// <summary>The longest promise that a replica on disk may have sent before this start.</summary>
     public TimeSpan Earlier { get; }
 
     /// <summary>Returns the longest promise that a replica may send. Thread-safe.</summary>
