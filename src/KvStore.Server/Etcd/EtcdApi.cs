@@ -27,6 +27,7 @@ internal sealed class EtcdApi
     private readonly CallMetrics _metrics = new();
     private readonly EtcdKeyspaces _keyspaces;
     private readonly EtcdRevisions _revisions;
+    private readonly AcknowledgedRevisions _acknowledged;
     private readonly EtcdHeaders _headers;
     private readonly EtcdAlarms _alarms;
     private readonly EtcdMembers _members;
@@ -39,7 +40,8 @@ internal sealed class EtcdApi
         var (ports, timeouts) = (EtcdPortList.Parse(options.EtcdPorts)!, options.ToNodeOptions());
         _keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
         _revisions = new EtcdRevisions(node);
-        _headers = new EtcdHeaders(node, _revisions, access.Gate);
+        _acknowledged = new AcknowledgedRevisions(node);
+        _headers = new EtcdHeaders(node, _acknowledged, access.Gate);
         _alarms = new EtcdAlarms(node, ranges, router, _revisions, disk);
         _members = new EtcdMembers(node, ranges, ports);
         Calls = new EtcdCalls(_metrics);
@@ -47,7 +49,7 @@ internal sealed class EtcdApi
         RequireLeader =
             new RequireLeaderCheck(node, _keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
         WatchAuthentication = new WatchAuthentication(access.Gate, _keyspaces, _headers);
-        Relay = new EtcdRelay(node, router, _keyspaces, access.Gate, stopping);
+        Relay = new EtcdRelay(node, router, _keyspaces, _acknowledged, access.Gate, stopping);
     }
 
     public EtcdCalls Calls { get; }
@@ -67,8 +69,8 @@ internal sealed class EtcdApi
         var watches = new KeyWatches(table.Nested);
         var queues = new LockWaiterQueues(table.Nested, watches);
         var passwords = new EtcdPasswords(gate, _access.Passwords, _access.EtcdTokens, native, _options.EtcdBcryptCost);
-        table.Add(EtcdMethodTable.Kv,
-            new(native, _keyspaces, _headers, new LeasedPutAuthorizer(_access.Leases), _options.ValueBytesMax));
+        table.Add(EtcdMethodTable.Kv, new(native, _keyspaces, _headers, _acknowledged,
+            new LeasedPutAuthorizer(_access.Leases), _options.ValueBytesMax));
         table.Add(EtcdMethodTable.Lease, new(native, _keyspaces, _revisions, _headers));
         table.Add(EtcdMethodTable.Watch,
             new(_node.Watches, _keyspaces, _revisions, _headers, RequireLeader, _access.ForWatches, _stopping));

@@ -6,7 +6,7 @@ using KvStore.Server.Access;
 namespace KvStore.Server.Etcd;
 
 /// <summary>Creates the headers of etcd responses.</summary>
-internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions, AccessGate gate)
+internal sealed class EtcdHeaders(KvNode node, AcknowledgedRevisions acknowledged, AccessGate gate)
 {
     private readonly ulong _cluster = BinaryPrimitives.ReadUInt64BigEndian(node.ClusterId.Span);
 
@@ -20,11 +20,11 @@ internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions, AccessGa
     };
 
     /// <summary>
-    /// Returns a header with the newest revision that this node has applied. The revision is 0 if the node has no
-    /// replica, or if the caller may not learn it.
+    /// Returns a header with the newest revision that this node has applied or acknowledged. The revision is 0 if the
+    /// caller may not learn it.
     /// </summary>
     public ResponseHeader Of(EtcdKeyspace keyspace) =>
-        Of(keyspace, node.RunsReplica(keyspace.Group) && MayInspect(keyspace) ? revisions.Applied(keyspace) : 0);
+        Of(keyspace, MayInspect(keyspace) ? acknowledged.RevisionOf(keyspace) : 0);
 
     /// <inheritdoc cref="AccessGate.MayInspect"/>
     public bool MayInspect(EtcdKeyspace keyspace) => gate.MayInspect(keyspace.Caller, keyspace.Name);

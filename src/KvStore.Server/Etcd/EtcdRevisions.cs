@@ -22,9 +22,7 @@ internal sealed class EtcdRevisions(KvNode node)
         if (node.RunsReplica(keyspace.Group)) node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
     }
 
-    /// <summary>Returns the newest revision that this node has applied.</summary>
-    /// <exception cref="NodeException">This node has no replica.</exception>
-    public long Applied(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).Revision.Value;
+    public bool HasReplica(EtcdKeyspace keyspace) => node.RunsReplica(keyspace.Group);
 
     /// <exception cref="NodeException">This node has no replica.</exception>
     public RangeReader StoreOf(EtcdKeyspace keyspace) => RangeOf(keyspace).Store;

@@ -23,9 +23,11 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
         // Report this node's id even for a relayed call, because clients find the leader's endpoint by comparing the
         // member id with the leader id.
         status.Header.MemberId = node.Id.Value;
+        var keyspace = keyspaces.Of(context);
+        status.Header.Revision = Math.Max(status.Header.Revision, headers.Of(keyspace).Revision);
         // A caller without permission gets zeros instead of an error, because clients use this call to check the
         // version and the leader of any endpoint.
-        if (!headers.MayInspect(keyspaces.Of(context)))
+        if (!headers.MayInspect(keyspace))
         {
             status.Header.Revision = status.DbSize = status.DbSizeInUse = status.DbSizeQuota = 0;
             status.RaftIndex = status.RaftAppliedIndex = 0;

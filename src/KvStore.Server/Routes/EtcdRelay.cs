@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Etcd;
+using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Etcd;
@@ -14,23 +15,26 @@ namespace KvStore.Server.Routes;
 /// move between nodes, while etcd clients have fixed endpoint lists. The wrapped handlers can therefore assume a local
 /// replica.
 /// </summary>
-internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, AccessGate gate,
-    CancellationToken stopping)
+internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces,
+    AcknowledgedRevisions acknowledged, AccessGate gate, CancellationToken stopping)
 {
     /// <summary>
     /// Serves the call locally if this node has a replica. Otherwise it relays a unary call directly to the leader,
     /// because a follower would not forward a relayed write a second time. Any replica can serve a stream.
     /// </summary>
-    public Task<TResponse?> ServeAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,
-        CallHandler<TRequest, TResponse> here)
+    public async Task<TResponse?> ServeAsync<TRequest, TResponse>(ApiMethod method,
+        ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> here)
         where TRequest : class
         where TResponse : class
     {
         var keyspace = keyspaces.Of(call.Context);
-        if (!method.IsStream)
-            return node.RunsReplica(keyspace.Group) ? here(call) : RelayAsync(keyspace, method, call, here);
-        return router.ReplicaOf(keyspace.Group, call.Context) is { } replica
-            ? RelayStreamAsync(replica, HeadersOf(keyspace, call.Context), method, call) : here(call);
+        if (method.IsStream)
+            return await (router.ReplicaOf(keyspace.Group, call.Context) is { } replica
+                ? RelayStreamAsync(replica, keyspace, method, call) : here(call)).ConfigureAwait(false);
+        var response = await (node.RunsReplica(keyspace.Group) ? here(call) : RelayAsync(keyspace, method, call, here))
+            .ConfigureAwait(false);
+        acknowledged.Record(keyspace, call.Request, response);
+        return response;
     }
 
     private static string[] HeadersOf(EtcdKeyspace keyspace, RequestContext context) =>
@@ -61,12 +65,12 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
                 context.CancellationToken)
             : ValueTask.CompletedTask;
 
-    private async Task<TResponse?> RelayStreamAsync<TRequest, TResponse>(Peer replica, string[] headers,
+    private async Task<TResponse?> RelayStreamAsync<TRequest, TResponse>(Peer replica, EtcdKeyspace keyspace,
         ApiMethod method, ApiCall<TRequest, TResponse> call)
         where TRequest : class
         where TResponse : class
     {
-        var context = call.Context;
+        var (context, headers) = (call.Context, HeadersOf(keyspace, call.Context));
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         call = call with { Context = context.With(context.Deadline, ended.Token) };
         try
@@ -74,7 +78,12 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             if (call.Requests is null) return await replica.SendAsync(method, call, headers).ConfigureAwait(false);
             using var duplex = replica.Connect().AsyncDuplexStreamingCall((Method<TRequest, TResponse>)method.Wire!,
                 null, ForwardedHeaders.OptionsOf(call.Context, headers));
-            await StreamPump.RunAsync(duplex, call.Requests, call.Responses!, ended).ConfigureAwait(false);
+            await StreamPump.RunAsync(duplex, call.Requests, call.Responses!, ended, received: response =>
+            {
+                // The header of any other response says how far a watch has come, so it must stay as it is.
+                if (response is WatchResponse { Canceled: true, Header: { Revision: > 0 } header })
+                    header.Revision = Math.Max(header.Revision, acknowledged.RevisionOf(keyspace));
+            }).ConfigureAwait(false);
             return null;
         }
         catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)

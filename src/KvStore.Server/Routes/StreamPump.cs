@@ -11,15 +11,17 @@ internal static class StreamPump
     /// <param name="responses">The stream to the client.</param>
     /// <param name="ended">Stops the pump. The pump cancels it before it returns.</param>
     /// <param name="delivered">Called after each response. It may throw to close the stream.</param>
+    /// <param name="received">Called before each response is sent on. It may change the response.</param>
     public static async Task RunAsync<TRequest, TResponse>(AsyncDuplexStreamingCall<TRequest, TResponse> call,
         IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, CancellationTokenSource ended,
-        Action<TResponse>? delivered = null)
+        Action<TResponse>? delivered = null, Action<TResponse>? received = null)
     {
         var sending = SendAsync(requests, call.RequestStream, ended.Token);
         try
         {
             while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
             {
+                received?.Invoke(call.ResponseStream.Current);
                 await responses.WriteAsync(call.ResponseStream.Current).ConfigureAwait(false);
                 delivered?.Invoke(call.ResponseStream.Current);
             }

@@ -19,25 +19,23 @@ public sealed class AuthDifferentialTests(ITestOutputHelper output)
     private readonly Random _random = new(Seed);
 
     [EtcdFact]
-    public async Task Random_users_and_roles_get_the_same_answers_as_from_etcd()
+    public Task A_single_node_treats_users_like_etcd() => CompareThroughAsync(EntryNode.Leader);
+
+    [EtcdFact]
+    public Task A_follower_treats_users_like_etcd() => CompareThroughAsync(EntryNode.Follower);
+
+    [EtcdFact]
+    public Task A_node_without_a_replica_treats_users_like_etcd() => CompareThroughAsync(EntryNode.WithoutReplica);
+
+    private async Task CompareThroughAsync(EntryNode node)
     {
         await using var etcd = await EtcdProcess.StartAsync("--bcrypt-cost", "4");
-        var node = new SingleNode();
-        node.Options = node.Options with { EtcdPasswordsWithoutTls = true, EtcdBcryptCost = 4 };
-        try
-        {
-            await node.InitializeAsync();
-            await using (var client = await node.ConnectAsync()) await client.Cluster.UpgradeAsync();
-            using var channel = EtcdProcess.Connect(node.Endpoint);
-            var findings = await RunAsync(new EtcdEndpoint(etcd.Channel), new EtcdEndpoint(channel));
-            output.WriteLine(string.Join("; ", findings.Errors));
-            findings.AssertNone();
-            Assert.True(findings.Errors.Count >= 13, string.Join("; ", findings.Errors));
-        }
-        finally
-        {
-            await node.DisposeAsync();
-        }
+        await using var entry = await ClusterEntry.StartAsync(node,
+            options => options with { EtcdPasswordsWithoutTls = true, EtcdBcryptCost = 4 });
+        var findings = await RunAsync(new EtcdEndpoint(etcd.Channel), new EtcdEndpoint(entry.Channel));
+        output.WriteLine(string.Join("; ", findings.Errors));
+        findings.AssertNone();
+        Assert.True(findings.Errors.Count >= 13, string.Join("; ", findings.Errors));
     }
 
     private async Task<Findings> RunAsync(EtcdEndpoint theirs, EtcdEndpoint ours)

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
+using KvStore.Server.Tests.Etcd.Data;
 
 namespace KvStore.Server.Tests.Etcd;
 
@@ -50,6 +51,34 @@ public sealed class EtcdReadTests
             Success = { new RequestOp { RequestRange = new(All) { Serializable = true } } },
         });
         Assert.Equal(stored.Kvs, Assert.Single(response.Responses).ResponseRange.Kvs);
+    }
+
+    /// <summary>One node leads, one follows, and the third has no replica.</summary>
+    [Fact]
+    public async Task No_answer_is_older_than_a_change_that_the_node_has_acknowledged()
+    {
+        await using var cluster = await SomeNodes.StartAsync(count: 3, replicas: 2,
+            options => options with { ElectionTimeoutMinMilliseconds = 3000, ElectionTimeoutMaxMilliseconds = 4000 });
+        var local = new RangeRequest(All) { Serializable = true };
+        foreach (var endpoint in cluster.Endpoints)
+        {
+            using var channel = GrpcChannel.ForAddress(endpoint);
+            var etcd = new EtcdCaller(channel.CreateCallInvoker());
+            await Patiently.UntilAsync(async () => await Record.ExceptionAsync(() => etcd.PutAsync("b")) is null, "put");
+            for (var round = 0; round < 10; round++)
+            {
+                Assert.Equal(await etcd.PutAsync("b"), (await etcd.RangeAsync(local)).Kvs[0].ModRevision);
+                Assert.Equal(await etcd.PutAsync("b"), (await etcd.TxnAsync(EtcdCaller.Get(local))).Header.Revision);
+                Assert.Equal(await etcd.PutAsync("b"), (await etcd.Maintenance.StatusAsync(new())).Header.Revision);
+                var revision = await etcd.PutAsync("b");
+                using var parts = etcd.Kv.RangeStream(local);
+                var part = await parts.ResponseStream.ReadAllAsync().SingleAsync();
+                Assert.Equal(revision, part.RangeResponse.Header.Revision);
+                await etcd.CompactAsync(revision);
+                await EtcdCaller.FailsAsync(StatusCode.OutOfRange, "mvcc: required revision has been compacted",
+                    etcd.RangeAsync(new(local) { Revision = revision - 1 }));
+            }
+        }
     }
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);

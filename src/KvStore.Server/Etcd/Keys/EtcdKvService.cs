@@ -14,7 +14,7 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    LeasedPutAuthorizer leasedPuts, int requestBytesMax)
+    AcknowledgedRevisions acknowledged, LeasedPutAuthorizer leasedPuts, int requestBytesMax)
 {
     /// <summary>
     /// The memory that a write reserves in advance if it returns the keys of an interval. The maximum is reserved,
@@ -38,6 +38,7 @@ internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces,
     {
         RequestChecks.Check(request);
         var keyspace = keyspaces.Of(context);
+        request.Serializable = request.Serializable && acknowledged.AreApplied(keyspace, context);
         return RangeTranslation.IntervalOf(request).HasEnd
             ? ListAsync(keyspace, request, context) : _ranges.GetAsync(keyspace, request, context);
     }
@@ -46,7 +47,9 @@ internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces,
         IServerStreamWriter<RangeStreamResponse> responseStream, RequestContext context)
     {
         RequestChecks.Check(request);
-        await foreach (var part in _ranges.StreamAsync(keyspaces.Of(context), request, context).ConfigureAwait(false))
+        var keyspace = keyspaces.Of(context);
+        request.Serializable = request.Serializable && acknowledged.AreApplied(keyspace, context);
+        await foreach (var part in _ranges.StreamAsync(keyspace, request, context).ConfigureAwait(false))
             await responseStream.WriteAsync(new() { RangeResponse = part }, context.CancellationToken)
                 .ConfigureAwait(false);
     }
@@ -148,7 +151,9 @@ internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces,
     {
         var newest = new Native.DescribeHistoryRequest
         {
-            Keyspace = keyspace.Name, Consistency = ReadOnlyTxn.ConsistencyOf(request),
+            Keyspace = keyspace.Name,
+            Consistency = ReadOnlyTxn.IsSerializable(request) && acknowledged.AreApplied(keyspace, context)
+                ? Native.Consistency.Stale : Native.Consistency.Follower,
         };
         while (true)
         {

@@ -4,7 +4,6 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
-using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
 
@@ -17,10 +16,9 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, ResponseSizeTracker size, E
         !TxnTranslation.Contains(request, static operation => operation.RequestRange is null);
 
     /// <summary>As in etcd, a transaction needs the leader unless each operation is a serializable read.</summary>
-    public static Native.Consistency ConsistencyOf(TxnRequest request) =>
+    public static bool IsSerializable(TxnRequest request) =>
         request.Success.Count + request.Failure.Count > 0
-        && request.Success.Concat(request.Failure).All(operation => operation.RequestRange is { Serializable: true })
-            ? Native.Consistency.Stale : Native.Consistency.Follower;
+        && request.Success.Concat(request.Failure).All(operation => operation.RequestRange is { Serializable: true });
 
     /// <summary>Returns null if the revision cannot be read any more. The caller then chooses a new one.</summary>
     public async Task<TxnResponse?> TryRunAsync(TxnRequest request)

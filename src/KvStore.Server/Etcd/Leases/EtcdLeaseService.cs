@@ -41,18 +41,36 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
         {
             Keyspace = keyspace.Name, InKeyspace = true, Lease = (ulong)request.ID, TtlMs = (ulong)seconds * 1000,
         }, context).ConfigureAwait(false);
-        return new LeaseGrantResponse
+        var response = new LeaseGrantResponse { ID = (long)granted.Lease, TTL = seconds };
+        try
         {
-            Header = await NewestAsync(keyspace, context).ConfigureAwait(false),
-            ID = (long)granted.Lease, TTL = seconds,
-        };
+            response.Header = await NewestAsync(keyspace, context).ConfigureAwait(false);
+        }
+        catch (NodeException)
+        {
+            // The lease exists, so an error would wrongly make the client retry. A grant has no revision of its own.
+            response.Header = headers.Of(keyspace);
+        }
+        return response;
     }
 
     public async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, RequestContext context)
     {
         var keyspace = keyspaces.Of(context);
         await _revoke(new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID }, context).ConfigureAwait(false);
-        return new LeaseRevokeResponse { Header = await NewestAsync(keyspace, context).ConfigureAwait(false) };
+        try
+        {
+            return new LeaseRevokeResponse { Header = await NewestAsync(keyspace, context).ConfigureAwait(false) };
+        }
+        catch (NodeException e)
+        {
+            // This node must not acknowledge the revocation while its replica may still have the lease's keys.
+            throw new NodeException(new(NodeErrorCode.Unavailable,
+                $"the lease was revoked, but this node could not confirm the deletion of its keys: {e.Message}")
+            {
+                OutcomeUnknown = true,
+            });
+        }
     }
 
     public async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, RequestContext context)
@@ -128,20 +146,8 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
     }
 
     /// <summary>Returns a header that includes a change which the leader has just applied.</summary>
-    private async ValueTask<ResponseHeader> NewestAsync(EtcdKeyspace keyspace, RequestContext context)
-    {
-        try
-        {
-            return headers.Of(keyspace,
-                await revisions.ReadAsync(keyspace, context.CancellationToken).ConfigureAwait(false));
-        }
-        catch (NodeException)
-        {
-            // Fall back to this node's own revision. The change has already been made, so an error would wrongly make
-            // the client retry it.
-            return headers.Of(keyspace);
-        }
-    }
+    private async ValueTask<ResponseHeader> NewestAsync(EtcdKeyspace keyspace, RequestContext context) =>
+        headers.Of(keyspace, await revisions.ReadAsync(keyspace, context.CancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Returns a header with a recent revision. Keep-alive streams are not relayed, so this node may have no replica,
@@ -149,9 +155,10 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
     /// </summary>
     private async ValueTask<ResponseHeader> RecentAsync(EtcdKeyspace keyspace, RequestContext context)
     {
-        if (headers.Of(keyspace) is { Revision: > 0 } local) return local;
+        var known = headers.Of(keyspace);
+        if (known.Revision > 0 && revisions.HasReplica(keyspace)) return known;
         var history = await _history(new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Stale },
             context).ConfigureAwait(false);
-        return headers.Of(keyspace, (long)history.Header.Revision);
+        return headers.Of(keyspace, Math.Max(known.Revision, (long)history.Header.Revision));
     }
 }
