@@ -201,7 +201,8 @@ jepsen_dll=$root/jepsen/KvStore.Jepsen/bin/$configuration/net10.0/KvStore.Jepsen
 
 build_jepsen() {
   build_product
-  if stale "$jepsen_dll" "$root/src" "$root/tools/Shared" "$root/jepsen/KvStore.Jepsen" "$root/jepsen/KvStore.Linearizability"; then build jepsen/KvStore.Jepsen; touch "$jepsen_dll"; fi
+  if stale "$jepsen_dll" "$root/src" "$root/tools/Shared" "$root/jepsen/KvStore.Jepsen" "$root/jepsen/KvStore.Linearizability" \
+    "$root/tests/KvStore.Server.Tests/Pipeline/methods.txt"; then build jepsen/KvStore.Jepsen; touch "$jepsen_dll"; fi
 }
 
 simulation_dll=$root/tests/KvStore.Simulation/bin/$configuration/net10.0/KvStore.Simulation.dll

@@ -17,6 +17,7 @@ internal static class HelpText
           soak kill|power       repeats kills or power cuts, and reads back every acknowledged write
           soak limits           fills a cluster up to every limit, and then copies, moves, backs up and restarts
           soak ageing           churns everything but the amount of live data, and fails if a resource keeps growing
+          soak requests         calls every method of every API with generated requests
           suite                 executes the fault runs that jepsen/suite.txt lists
 
         workloads:

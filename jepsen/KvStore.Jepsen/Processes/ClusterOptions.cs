@@ -13,9 +13,11 @@ internal sealed record ClusterOptions
 
     /// <summary>
     /// The path of the kvctl that creates the certificates, or null for no certificates. Such a cluster starts
-    /// without TLS.
+    /// without TLS, unless <see cref="RequiresTls"/> is set.
     /// </summary>
     public string? Kvctl { get; init; }
+
+    public bool RequiresTls { get; init; }
 
     /// <summary>The certificates of another site. If they are given, the nodes require TLS from the start.</summary>
     public ClusterCertificates? SharedCertificates { get; init; }

@@ -23,6 +23,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     /// <summary>The path of the server program to use for the next start.</summary>
     public string Server { get; set; } = server;
     public string ConfigurationFile => configuration;
+    public string LogFile => log;
     /// <summary>The process id, which is valid only while the node is running.</summary>
     public int ProcessId => _process!.Id;
     public bool IsRunning => _process is { HasExited: false };
@@ -33,6 +34,16 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         {
             _process?.Refresh();
             return IsRunning ? _process!.PeakWorkingSet64 : 0;
+        }
+    }
+
+    /// <summary>The CPU time of the current process, or 0 if the node is not running.</summary>
+    public TimeSpan CpuTime
+    {
+        get
+        {
+            _process?.Refresh();
+            return IsRunning ? _process!.TotalProcessorTime : TimeSpan.Zero;
         }
     }
 

@@ -28,7 +28,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
         var all = Enumerable.Range(0, options.Nodes).Select(n => PortsOf(n)).ToList();
         _http = new HttpClient(_connections) { Timeout = TimeSpan.FromSeconds(2) };
         Certificates = options.SharedCertificates;
-        _settings = [.. all.Select(_ => (NodeClock.Right, Certificates is null ? NodeTls.Off : NodeTls.Required))];
+        var tls = options.RequiresTls || Certificates is not null ? NodeTls.Required : NodeTls.Off;
+        _settings = [.. all.Select(_ => (NodeClock.Right, tls))];
         if (options.Kvctl is { } kvctl)
             Certificates = new ClusterCertificates(kvctl, Path.Combine(options.Directory, "certs"));
         _configuration =

@@ -1,5 +1,6 @@
 using KvStore.Jepsen.Ageing;
 using KvStore.Jepsen.Limits;
+using KvStore.Jepsen.Requests;
 
 namespace KvStore.Jepsen.Soak;
 
@@ -10,7 +11,8 @@ internal static class SoakCommand
 {
     public const string Usage =
         "soak [--time 60s] [--workload NAME,…] [--nemesis NAME,…] [--nodes 3|5] | soak kill|power [--rounds N] "
-        + "[--nodes 3|5] [--writers N] [--all-every N] | " + LimitSoak.Usage + " | " + AgeingSoak.Usage;
+        + "[--nodes 3|5] [--writers N] [--all-every N] | " + LimitSoak.Usage + " | " + AgeingSoak.Usage + " | "
+        + RequestSoak.Usage;
 
     /// <returns>The exit code: 0 if no problem was found, otherwise 1.</returns>
     /// <exception cref="UsageException">An option is invalid.</exception>
@@ -23,6 +25,7 @@ internal static class SoakCommand
             CrashSoak.RunAsync(CrashSoakOptions.Read(CrashKind.Power, options), output, cancellationToken),
         ["limits", .. var options] => LimitSoak.RunAsync(options, output, cancellationToken),
         ["ageing", .. var options] => AgeingSoak.RunAsync(options, output, cancellationToken),
+        ["requests", .. var options] => RequestSoak.RunAsync(options, output, cancellationToken),
         _ => MatrixSoak.RunAsync(rest, output, cancellationToken),
     };
 }

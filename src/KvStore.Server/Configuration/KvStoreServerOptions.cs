@@ -450,6 +450,10 @@ public sealed record KvStoreServerOptions
         + "none. Reloaded when the configuration file changes.", Min = 0, Max = 3_600_000)]
     public int SlowCallHistoryMilliseconds { get; init; } = 100;
 
+    /// <summary>For fault tests only: whether the history of slow calls takes every call.</summary>
+    [Setting("For fault tests only. Records every call as slow, whatever its duration.")]
+    public bool TestEveryCallIsSlow { get; init; }
+
     /// <summary>For fault tests only: the drift of the node's clock, in parts per million.</summary>
     [Setting("For fault tests only. Makes the node's clock run faster than the machine's by this many parts per "
         + "million, or slower if negative.", Min = -500_000, Max = 500_000)]

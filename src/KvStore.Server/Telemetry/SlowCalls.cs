@@ -29,7 +29,8 @@ internal sealed class SlowCalls(ILogger logger)
     public void Change(KvStoreServerOptions options)
     {
         Volatile.Write(ref _logLimit, TicksOf(options.SlowCallMilliseconds));
-        Volatile.Write(ref _historyLimit, TicksOf(options.SlowCallHistoryMilliseconds));
+        Volatile.Write(ref _historyLimit,
+            options.TestEveryCallIsSlow ? 0 : TicksOf(options.SlowCallHistoryMilliseconds));
 
         static long TicksOf(int limit) => limit == 0 ? long.MaxValue : limit * TimeSpan.TicksPerMillisecond;
     }

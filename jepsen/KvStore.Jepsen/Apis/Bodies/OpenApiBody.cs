@@ -21,6 +21,6 @@ internal sealed record OpenApiBody(string Method, string Path, string ContentTyp
     private static string[] MembersOf(JsonNode? schema) => schema?["properties"] is JsonObject { Count: > 0 } members
         ? [.. members.OrderBy(member => member.Value!["items"] is null).Select(member => member.Key)] : [""];
 
-    private static JsonNode? Resolve(JsonNode description, JsonNode? node) => (string?)node?["$ref"] is { } reference
+    public static JsonNode? Resolve(JsonNode description, JsonNode? node) => (string?)node?["$ref"] is { } reference
         ? reference.Split('/').Skip(1).Aggregate(description, (parent, name) => parent[name]!) : node;
 }
