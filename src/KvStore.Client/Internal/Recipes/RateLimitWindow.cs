@@ -21,6 +21,8 @@ internal sealed record RateLimitWindow(KvLeaseId Lease, string Label, int Given)
         return parts.Length == 2
             && ulong.TryParse(parts[0], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var window)
             && window != 0
+            // int.TryParse ignores trailing NULs, but the server's increment does not, so it would be retried for ever.
+            && parts[1].All(char.IsAsciiDigit)
             && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var given)
             ? new RateLimitWindow(new KvLeaseId(window), $"{parts[0]} ", given)
             : throw new KvPreconditionFailedException($"The key '{entry.KeyText}' contains no rate limiter state.");

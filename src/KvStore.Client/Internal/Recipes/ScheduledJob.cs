@@ -85,13 +85,16 @@ internal sealed record ScheduledJob(JobSchedule Times, byte[] Payload, KvMissedR
     public ScheduledJob? Finish() => (this with { Finished = Due }).After(Due);
 
     /// <summary>Applies the policy for missed runs. Returns null if no occurrence remains.</summary>
-    public ScheduledJob? WithoutMissedRuns(DateTimeOffset now) => Attempts > 0 || Triggered ? this : MissedRuns switch
+    public ScheduledJob? WithoutMissedRuns(DateTimeOffset now)
     {
-        KvMissedRuns.RunLatest => Latest(now),
-        KvMissedRuns.Skip when now - Due > MissedAfter =>
-            After((now - MissedAfter).AddTicks(-1))?.WithoutMissedRuns(now),
-        _ => this,
-    };
+        if (Attempts > 0 || Triggered) return this;
+        if (MissedRuns == KvMissedRuns.RunLatest) return Latest(now);
+        // Each step passes one schedule. Their number comes from a stored value, so recursion could overflow the stack.
+        var job = this;
+        while (job is { MissedRuns: KvMissedRuns.Skip } && now - job.Due > MissedAfter)
+            job = job.After((now - MissedAfter).AddTicks(-1));
+        return job;
+    }
 
     /// <summary>Undoes <see cref="Start"/>.</summary>
     public ScheduledJob PutBack() => this with { Attempts = Attempts - 1, NotBefore = Due, Token = 0 };
@@ -119,10 +122,14 @@ internal sealed record ScheduledJob(JobSchedule Times, byte[] Payload, KvMissedR
     /// <summary>Advances to the last occurrence that is due.</summary>
     private ScheduledJob Latest(DateTimeOffset now)
     {
-        var latest = Earlier is [var first, ..] ? first.Times.Latest(Due, first.Until < now ? first.Until : now)
-            : Times.Latest(Due, now);
-        return Earlier is not null && After(latest) is { } next && next.Due <= now ? next.Latest(now)
-            : latest > Due ? At(latest)! : this;
+        for (var job = this; ;)
+        {
+            var latest = job.Earlier is [var first, ..]
+                ? first.Times.Latest(job.Due, first.Until < now ? first.Until : now) : Times.Latest(job.Due, now);
+            if (job.Earlier is null || job.After(latest) is not { } next || next.Due > now)
+                return latest > job.Due ? job.At(latest)! : job;
+            job = next;
+        }
     }
 
     private ScheduledJob? At(DateTimeOffset? occurrence) => occurrence is { } due

@@ -20,6 +20,9 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
 {
     private const int LocksPerLeaseMax = 1024;
 
+    /// <summary>How many leases in a row may end before they hold a lock. No cancellation ends that loop.</summary>
+    private const int LeaseAttemptsMax = 10;
+
     private readonly Lock _gate = new();
     private readonly RecipeEnvironment _environment = new(client);
     private readonly List<SharedLease> _leases = [];
@@ -55,7 +58,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
             return await AcquireAloneAsync(names, name => own.Locks.ClaimAsync(
                 name, scope.FullName(name), options, TimeSpan.Zero, CancellationToken.None)).ConfigureAwait(false);
         }
-        while (true)
+        for (var attempt = 1; ; attempt++)
         {
             var shared = await ReserveAsync(own, names).ConfigureAwait(false);
             try
@@ -66,6 +69,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
             catch (KvLeaseNotFoundException e)
             {
                 shared.Lease.End();
+                if (attempt == LeaseAttemptsMax) throw;
                 Log.RecipeRetry(_environment.Log, names[0], e.Message);
             }
         }
