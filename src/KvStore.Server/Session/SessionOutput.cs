@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Measures;
 using KvStore.Node.Memory;
+using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
@@ -158,7 +159,14 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             _queuedBytes += bytes;
             CountUnsent(bytes);
         }
-        answered?.Invoke(bytes);
+        try
+        {
+            answered?.Invoke(bytes);
+        }
+        catch (Exception e)
+        {
+            ReportUnrecorded(e);
+        }
     }
 
     /// <inheritdoc cref="UnexpectedFailures.Report"/>
@@ -237,7 +245,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// <summary>Completes one pending response with the same error for all the given operations.</summary>
     public void Refuse(ReadOnlySpan<ulong> ids, NodeError error)
     {
-        error = Report(error);
+        var details = Format(error);
         var buffer = new ResultBuffer(256);
         foreach (var id in ids)
         {
@@ -248,7 +256,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 buffer = new ResultBuffer(PieceBytesMax);
             }
 
-            buffer.Error(id, error);
+            buffer.Write(new OperationResult { Id = id, Error = details });
         }
 
         Enqueue(buffer, WriterThreadChoice.ThreadPool);
@@ -271,6 +279,19 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     }
 
     private enum WriterThreadChoice { ThreadPool, ThisThread }
+
+    /// <summary>It must not throw, because a write is refused on a worker of the node.</summary>
+    private Error Format(NodeError error)
+    {
+        try
+        {
+            return Errors.ToProto(Report(error));
+        }
+        catch (Exception e)
+        {
+            return Errors.ToProto(Report(NodeError.Unexpected(e, error.OutcomeUnknown)));
+        }
+    }
 
     private void Answer(ResultBuffer piece, WriterThreadChoice where)
     {

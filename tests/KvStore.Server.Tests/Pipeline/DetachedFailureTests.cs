@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Threading.Channels;
 using Grpc.Core;
 using KvStore.Node;
@@ -13,6 +14,7 @@ using KvStore.Server.Routes;
 using KvStore.Server.Session;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Server.Tests.Pipeline;
 
@@ -68,34 +70,40 @@ public sealed class DetachedFailureTests(ReportingNode node) : IClassFixture<Rep
     }
 
     [Fact]
-    public void A_refusal_that_cannot_be_decoded_becomes_an_error_without_effect()
+    public void A_refusal_that_cannot_be_formatted_becomes_an_error_without_effect()
     {
-        var whole = StateMachine.Refusals.RefusalEncoding.Encode(
-            new(StateMachine.Refusals.RefusalCode.ResultDiscarded), uint.MaxValue);
-        var result = new CommandResult(CommandStatus.FailedPrecondition, default) { Response = whole[..1] };
+        var withoutArguments = RefusalEncoding.Encode(new(RefusalCode.UniqueViolation), uint.MaxValue);
+        var result = new CommandResult(CommandStatus.FailedPrecondition, default) { Response = withoutArguments };
         node.AssertInternal(node.NewContext().Report(Keys.CommandResponses.ErrorOf(result)!), outcomeUnknown: false);
     }
 
     [Fact]
     public async Task A_result_of_a_session_that_cannot_be_formatted_fails_its_operation_alone()
     {
-        using var call = new CancellableCall(node.NewContext());
-        var client = new Pipe<RawResponse>();
-        var output = new SessionOutput(client) { Context = call };
         var result = new CommandResult(CommandStatus.Ok, default) { Response = [0xFF] };
-        output.Opened();
-        output.Buffer([1, 2], [OperationKind.Transaction, OperationKind.Put], [result, result]);
-        client.Copy = response =>
-        {
-            var copy = new RawResponse();
-            copy.Pieces.AddRange(response.Pieces);
-            response.Pieces.Clear();
-            return copy;
-        };
-        output.Flush();
-        var results = SessionResponse.Parser.ParseFrom((await client.NextAsync()).Pieces.Single().Written).Results;
+        var results = await AnswerAsync(output =>
+            output.Buffer([1, 2], [OperationKind.Transaction, OperationKind.Put], [result, result]));
         node.AssertInternal(results[0].Error, outcomeUnknown: true);
         Assert.NotNull(results[1].Put);
+    }
+
+    [Fact]
+    public async Task An_error_of_a_session_that_cannot_be_formatted_is_replaced()
+    {
+        using var key = new UnreadableKey();
+        var error = NodeError.Stopping with { Range = new(default, 1, default, default, key.Memory, default) };
+        var results = await AnswerAsync(output => output.Refuse([1], error));
+        node.AssertInternal(results.Single().Error, outcomeUnknown: false);
+    }
+
+    [Fact]
+    public async Task A_result_of_a_session_that_cannot_be_charged_is_still_sent()
+    {
+        var results = await AnswerAsync(
+            output => output.Buffer([1], [OperationKind.Put], [new CommandResult(CommandStatus.Ok, default)]),
+            charge: _ => throw new InjectedException());
+        Assert.NotNull(results.Single().Put);
+        node.AssertReported();
     }
 
     [Fact]
@@ -172,11 +180,43 @@ public sealed class DetachedFailureTests(ReportingNode node) : IClassFixture<Rep
     private static async Task<NodeError> ErrorOfAsync(Task call) =>
         (await Assert.ThrowsAsync<NodeException>(() => call.WaitAsync(Patiently.Limit))).Error;
 
+    private async Task<IList<OperationResult>> AnswerAsync(Action<SessionOutput> answer, Action<int>? charge = null)
+    {
+        using var call = new CancellableCall(node.NewContext());
+        var client = new Pipe<RawResponse> { Copy = TakePieces };
+        var output = new SessionOutput(client, charge) { Context = call };
+        output.Opened();
+        answer(output);
+        output.Flush();
+        return SessionResponse.Parser.ParseFrom((await client.NextAsync()).Pieces.Single().Written).Results;
+
+        static RawResponse TakePieces(RawResponse response)
+        {
+            var copy = new RawResponse();
+            copy.Pieces.AddRange(response.Pieces);
+            response.Pieces.Clear();
+            return copy;
+        }
+    }
+
+    private sealed class UnreadableKey : MemoryManager<byte>
+    {
+        public override Memory<byte> Memory => CreateMemory(1);
+
+        public override Span<byte> GetSpan() => throw new InjectedException();
+
+        public override MemoryHandle Pin(int elementIndex = 0) => throw new InjectedException();
+
+        public override void Unpin() { }
+
+        protected override void Dispose(bool disposing) { }
+    }
+
     private sealed class Pipe<T> : IAsyncStreamReader<T>, IServerStreamWriter<T>
     {
         private readonly Channel<T> _messages = Channel.CreateUnbounded<T>();
 
-        public Func<T, T> Copy { get; set; } = message => message;
+        public Func<T, T> Copy { get; init; } = message => message;
 
         public T Current { get; private set; } = default!;
 
