@@ -263,6 +263,12 @@ public sealed class RaftNode
     /// </summary>
     public LeaderLease? LeaseView => _replica.Role.Lease(_replica.Now);
 
+    /// <summary>
+    /// The send time of the newest heartbeat round that a quorum acknowledged, or null if there is none or the replica
+    /// is not the leader. Unlike the leader lease, it needs no promises.
+    /// </summary>
+    public MonotonicTime? LeadershipConfirmedAt => (_replica.Role as Leader)?.ConfirmedAt;
+
     /// <summary>Returns the replication progress of the other members, or an empty list on a non-leader.</summary>
     internal IReadOnlyList<Progress> ProgressOfFollowers() => _replica.Role is Leader leader ? leader.Followers : [];
 

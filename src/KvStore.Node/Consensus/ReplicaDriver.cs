@@ -186,7 +186,7 @@ internal sealed class ReplicaDriver
         CatchUp(now);
         if (Replica.Lag.Check(Replica, _services.Options, now) is { } lag) _services.LockWaits.Lags(Replica.Group, lag);
         _proposals.FailUndecided(now);
-        Replica.RecoveryPoint.Tick(Replica, now);
+        Replica.RecoveryPoint.Tick(Replica, _raft.LeadershipConfirmedAt, now);
         if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);
     }
 

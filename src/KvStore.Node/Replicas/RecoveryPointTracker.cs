@@ -31,14 +31,14 @@ internal sealed class RecoveryPointTracker
         if (message.LeaderCommit > 0) _told ??= (new LogIndex(message.LeaderCommit), now);
     }
 
-    public void Tick(GroupReplica replica, MonotonicTime now)
+    public void Tick(GroupReplica replica, MonotonicTime? leadershipConfirmedAt, MonotonicTime now)
     {
         if (_told is { } told && replica.Commit >= told.Commit)
         {
             Volatile.Write(ref _wholeAt, told.At.Nanoseconds);
             _told = null;
         }
-        if (replica.LeaseUntil > now) Volatile.Write(ref _wholeAt, now.Nanoseconds);
+        if (leadershipConfirmedAt is { } confirmed) Volatile.Write(ref _wholeAt, confirmed.Nanoseconds);
         if (replica.HasCaughtUp && !(now - _counted?.At < RateInterval)) Count(replica, now);
     }
 

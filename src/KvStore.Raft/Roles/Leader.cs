@@ -40,6 +40,9 @@ internal sealed class Leader(Replica replica) : Role(replica)
 
     public override MonotonicTime PromisedUntil => _progress.QuorumRoundSent() + Replica.Options.ElectionTimeoutMin;
 
+    /// <inheritdoc cref="RaftNode.LeadershipConfirmedAt"/>
+    public MonotonicTime? ConfirmedAt => _progress.QuorumRound() > 0 ? _progress.QuorumRoundSent() : null;
+
     public override void Enter()
     {
         _progress.Configure(Replica.Configuration, Log.Last.Next, Replica.Now);

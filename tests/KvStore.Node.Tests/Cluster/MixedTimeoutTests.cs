@@ -1,6 +1,9 @@
+using KvStore.Node.Consensus;
 using KvStore.Node.Startup;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -104,6 +107,23 @@ public sealed class MixedTimeoutTests : IDisposable
 
         Assert.False(ReadsAlone());
         Assert.Equal("red", _cluster.Get("apple", at: Leader));
+    }
+
+    [Fact]
+    public void A_node_that_cannot_store_a_longer_promise_sends_the_stored_one()
+    {
+        Start(voters: Usual);
+        var options = _cluster.OptionsOf(Leader.Id) with { ElectionTimeoutMin = Raised };
+        var disk = new MemoryFileSystem();
+        using var directory = DataDirectory.Open(options, disk, new SeededRandom(1));
+        disk.CapacityBytes = disk.UsedBytes;
+        Assert.Equal(Usual, PromiseAfterStart());
+
+        disk.CapacityBytes += 1 << 20;
+        Assert.Equal(Raised, PromiseAfterStart());
+
+        TimeSpan PromiseAfterStart() => TimeSpan.FromMicroseconds(
+            new PromiseLimit(options, directory, disk, default, NullLogger.Instance).MicrosecondsAt(_cluster.Map));
     }
 
     private void Start(TimeSpan voters)

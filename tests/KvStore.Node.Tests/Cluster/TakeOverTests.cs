@@ -94,10 +94,13 @@ public class TakeOverTests
         Assert.Equal(Lost.LostNodes, Assert.Single(stored.Recoveries).LostNodes);
     }
 
-    [Fact]
-    public void A_survivor_knows_until_when_it_held_everything()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_survivor_knows_until_when_it_held_everything(bool leaseReads)
     {
-        using var cluster = VirtualCluster.Started(seed: 5);
+        using var cluster =
+            VirtualCluster.Started(seed: 5, configure: options => options with { LeaseReads = leaseReads });
         var (survivor, group) = (cluster.Nodes[0], cluster.RangeOf("k").Group);
         cluster.RunFor(TimeSpan.FromSeconds(2));
         for (var i = 0; i < 20; i++) cluster.Put("k", $"{i}");
