@@ -11,8 +11,7 @@ public sealed record KvWriteOptions
     /// <summary>
     /// The lease to attach the key to. The key is deleted when the lease expires or is revoked. If the lease is no
     /// longer alive, the put throws <see cref="KvLeaseNotFoundException"/>. Only puts accept a lease, and a put without
-    /// a lease detaches the key from its previous lease. A group other than the lease's own can accept the put until it
-    /// learns that the lease has ended, and then deletes the key.
+    /// a lease detaches the key from its previous lease.
     /// </summary>
     public KvLeaseId Lease { get; init; }
 

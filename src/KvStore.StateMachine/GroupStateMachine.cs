@@ -70,7 +70,8 @@ public sealed class GroupStateMachine
         _ranges = new RangeTable(group, store, state, _entry);
         // If there are no leases, no record can have a lease, so the scan for attached keys is skipped.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
-        _locks = new LockTable(_hash, lease => _leases.IsUsableIn(new LeaseId(lease), KeyspaceId.System));
+        _locks = new LockTable(_hash, lease => _leases.IsUsableIn(new LeaseId(lease), KeyspaceId.System),
+            lease => _leases.IsClosing(new LeaseId(lease)));
         _locks.Restore(state.Locks.Select(LockRecordCodec.FromRecord), state.LastFencingToken);
         _leases.Ended += lease => _locks.LeaseEnded(lease.Value, Applied.Next);
         _fences = new FenceTable(_hash);

@@ -35,6 +35,7 @@ internal enum StateChangeKind : byte
     LeaseAnnounced = 26,
     LeaseConfirmed = 27,
     LeaseAttached = 28,
+    LeaseClosing = 29,
     LockQueued = 30,
     LockGranted = 31,
     LockReleased = 32,

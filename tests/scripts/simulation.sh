@@ -63,6 +63,7 @@ simulate 1 --move-ranges --paged-index --from 11 --seconds 15 --workload reclaim
 simulate 2 --seconds 15 --workload compression --clients 4 --faults crash-at-disk-operation,bit-flip,disk-full
 simulate 1 --from 11 --seconds 15 --workload compression,reclaim --clients 4
 simulate 2 --seconds 15 --workload etcd --clients 4
+simulate 2 --seconds 20 --workload lease --faults cut-between-leaders
 simulate 1 --seconds 15 --workload watch-progress --clients 4
 simulate 1 --move-ranges --seconds 15 --workload standby --clients 2
 simulate 1 --move-ranges --seconds 15 --workload standby-indexes --clients 1

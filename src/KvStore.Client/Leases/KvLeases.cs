@@ -66,7 +66,7 @@ public sealed class KvLeases : IKvLeases
         _calls.KeepAliveAsync(Checked(lease), cancellationToken);
 
     /// <summary>
-    /// Revokes a lease and deletes its keys. Keys in other groups than the lease's own are deleted shortly afterwards.
+    /// Revokes a lease and deletes its keys. Once the call has returned, no group accepts a put with the lease.
     /// </summary>
     /// <exception cref="KvLeaseNotFoundException">The lease does not exist, has expired or was revoked.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>

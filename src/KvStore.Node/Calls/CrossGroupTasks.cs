@@ -36,7 +36,7 @@ internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, Group
     protected abstract GroupCommand CommandFor(TTask task);
     protected abstract bool IsDone(in CommandResult answer);
     /// <summary>The command that records the task's completion in this group's own log.</summary>
-    protected abstract GroupCommand Confirmation(TTask task);
+    protected abstract GroupCommand Confirmation(TTask task, in CommandResult answer);
 
     /// <summary>Starts the tasks that are due. Call it on the leader's loop.</summary>
     /// <param name="pending">The pending tasks. The list is a new instance whenever its content changes.</param>
@@ -66,15 +66,15 @@ internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, Group
         Volatile.Write(ref attempt.NotBefore, (now + CallTimeout + TimeLimit).Nanoseconds);
         calls.Call(GroupOf(task), CommandFor(task), now + CallTimeout, CallRetry.UntilAnswered, (_, answer, error) =>
         {
-            if (error is null && IsDone(answer)) Confirm(task, attempt, now);
+            if (error is null && IsDone(answer)) Confirm(Confirmation(task, answer), attempt, now);
             else Volatile.Write(ref attempt.NotBefore, 0);
         });
     }
 
-    private void Confirm(TTask task, Attempt attempt, MonotonicTime began)
+    private void Confirm(GroupCommand confirmation, Attempt attempt, MonotonicTime began)
     {
         var proposal =
-            new GroupProposal(Confirmation(task), began + CallTimeout + TimeLimit,
+            new GroupProposal(confirmation, began + CallTimeout + TimeLimit,
                 (_, _, _) => Volatile.Write(ref attempt.NotBefore, 0));
         replica.Loop.Post(LoopInput.Propose(replica, proposal));
     }

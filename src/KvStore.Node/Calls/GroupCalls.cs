@@ -126,7 +126,7 @@ internal sealed class GroupCalls : NodeWorker
         {
             if (_calls.Find(reply.CallId) is not { } call) continue;
             if (reply.Error is null && _view().Find(call.Group) is null) _remoteLeaders[call.Group] = from;
-            if (reply.Error is null) Complete(call, new LogIndex(reply.Index), CallCodec.Result(reply), null);
+            if (reply.Error is null) Applied(call, new LogIndex(reply.Index), CallCodec.Result(reply), from);
             else Refused(call, CallCodec.Error(reply.Error));
         }
     });
@@ -246,8 +246,26 @@ internal sealed class GroupCalls : NodeWorker
     private void Answered(OutgoingCall call, LogIndex index, CommandResult result, NodeError? error)
     {
         if (_calls.Find(call.Id) is null) return;
-        if (error is null) Complete(call, index, result, null);
+        if (error is null) Applied(call, index, result, _self);
         else Refused(call, error);
+    }
+
+    /// <summary>Completes a call with its result, or repeats the call while its lease is closing.</summary>
+    private void Applied(OutgoingCall call, LogIndex index, in CommandResult result, NodeId leader)
+    {
+        if (result.Status != CommandStatus.LeaseClosing)
+        {
+            Complete(call, index, result, null);
+            return;
+        }
+        if (call.Command?.RevokeLease is { Continues: false } revoke)
+        {
+            // The revocation has begun, so a later error must not claim that nothing changed.
+            call.HasLostAttempt = call.MayBeProposed = true;
+            call.Command = new GroupCommand { RevokeLease = new RevokeLease(revoke) { Continues = true } };
+        }
+        Refused(call, new NodeError(NodeErrorCode.Unavailable,
+            $"group {call.Group} is waiting for the other groups that use the lease") { LeaderNode = leader });
     }
 
     private void Refused(OutgoingCall call, NodeError error)

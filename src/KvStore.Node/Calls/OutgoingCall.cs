@@ -12,7 +12,7 @@ internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? comman
     public ulong Id { get; } = id;
     public GroupId Group { get; } = group;
     /// <summary>Null if the call has a <see cref="Query"/> instead.</summary>
-    public GroupCommand? Command { get; } = command;
+    public GroupCommand? Command { get; set; } = command;
     public GroupQuery? Query { get; init; }
     /// <summary>Whether only the node in the first <see cref="Hint"/> can answer, instead of any leader.</summary>
     public bool IsForOneNode { get; init; }

@@ -19,9 +19,10 @@ internal static class RemovedGroupAnswers
         null => call.Query!.HasRangesOfGroup ? Done : null,
         // The flag means that all keys are gone.
         Case.EndLeases => Done with { Flag = true },
+        Case.CloseLeases => Done with { HasChanged = true, Response = call.Command.CloseLeases.ToByteArray() },
         Case.RegisterLeaseUser or Case.RevokeLease => new CommandResult(CommandStatus.LeaseNotFound, default),
         Case.Reconcile when call.Command.Reconcile.RegisterLeases is { } asked =>
-            Done with { Response = new EndLeases { Leases = { asked.Leases } }.ToByteArray() },
+            Done with { Response = new UnusableLeases { Ended = { asked.Leases } }.ToByteArray() },
         Case.Reconcile or Case.RemoveFence or Case.ReleaseHistory or Case.StartAbove or Case.AdoptRole
             or Case.SetIndexes => Done,
         _ => null,

@@ -59,13 +59,17 @@ internal sealed class LeaseRenewals
             foreach (var caller in callers) caller.Completed(index, result, error);
             return;
         }
-        var ended = KeepLeasesAlive.Parser.ParseFrom(result.Response).Leases.ToHashSet();
+        var unusable = UnusableLeases.Parser.ParseFrom(result.Response);
+        var (ended, closing) = (unusable.Ended.ToHashSet(), unusable.Closing.ToHashSet());
         foreach (var caller in callers)
         {
-            var own = new KeepLeasesAlive();
-            own.Leases.AddRange(Leases(caller).Leases.Where(ended.Contains));
+            var asked = Leases(caller).Leases;
+            var own = new UnusableLeases
+            {
+                Ended = { asked.Where(ended.Contains) }, Closing = { asked.Where(closing.Contains) },
+            };
             caller.Completed(index,
-                own.Leases.Count == 0
+                own is { Ended.Count: 0, Closing.Count: 0 }
                     ? result with { AreAllAlive = true, Response = null }
                     : result with { Response = own.ToByteArray() },
                     null);

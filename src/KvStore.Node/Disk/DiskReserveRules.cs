@@ -46,6 +46,7 @@ internal static class DiskReserveRules
         Case.AcquireLock => true,
         Case.GrantLease => command.GrantLease.KeyspaceId == 0,
         Case.KeepLeasesAlive or Case.RevokeLease or Case.AdvanceLeases or Case.EndLeases or Case.ReleaseLeases => true,
+        Case.CloseLeases or Case.ConfirmClosedLeases => true,
         Case.ReleaseLock or Case.WithdrawClaim or Case.RemoveFence or Case.ConfirmFenceRemoval => true,
         Case.CompactRange or Case.ExpireKeys or Case.ReleaseHistory or Case.SetIndexes => true,
         // A continuous backup may report its progress, because history can be compacted only up to that point. A new

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.Node.Admission;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -183,13 +184,13 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     /// </summary>
     private async Task SettleLeasesAsync()
     {
-        var (asked, ended) = (new List<LeaseTicket>(), new List<ulong>());
+        var (asked, unusable) = (new List<LeaseTicket>(), new UnusableLeases());
         while (_target.UnsettledLeases > 0)
         {
-            await SendAsync(HandOffSteps.AdmitLeases(HandOff, asked, ended));
-            (asked, ended) = ([.. _target.Announced], []);
+            await SendAsync(HandOffSteps.AdmitLeases(HandOff, asked, unusable));
+            (asked, unusable) = ([.. _target.Announced], new UnusableLeases());
             foreach (var (owner, command) in HandOffSteps.RegisterLeases(HandOff, asked))
-                ended.AddRange(HandOffSteps.EndedLeases(await steps.RunAsync(owner, command, TimeLimit)));
+                unusable.MergeFrom((await steps.RunAsync(owner, command, TimeLimit)).Response ?? []);
         }
     }
 

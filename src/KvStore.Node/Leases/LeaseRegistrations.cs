@@ -101,9 +101,13 @@ internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map
             }
             else if (result.Status == CommandStatus.Ok)
             {
-                Call(group,
-                    new GroupCommand { ConfirmLease = new ConfirmLease { Lease = lease.Value, Ticket = ticket } },
-                    deadline, (_, failure) => Finish(group, lease, failure));
+                ConfirmLease confirm = new() { Lease = lease.Value, Ticket = ticket, Closing = result.IsLeaseClosing };
+                Call(group, new GroupCommand { ConfirmLease = confirm }, deadline, (confirmed, failure) =>
+                {
+                    // The announcement is gone, but only the owner knows whether the lease has ended.
+                    if (failure is null && confirmed.Status != CommandStatus.Ok) Announce(group, lease, deadline);
+                    else Finish(group, lease, failure);
+                });
             }
             else
             {

@@ -23,6 +23,7 @@ internal sealed class LeaseTasks(GroupReplica replica, GroupCalls calls)
     /// </summary>
     private static readonly TimeSpan TimeLoggingInterval = TimeSpan.FromSeconds(10);
 
+    private readonly LeaseClosures _closures = new(replica, calls);
     private readonly LeaseReleases _releases = new(replica, calls);
     private long _advancingUntil;
 
@@ -34,6 +35,7 @@ internal sealed class LeaseTasks(GroupReplica replica, GroupCalls calls)
             || (agenda.NextDeadline != ulong.MaxValue && clock.Alone(now) >= TimeLoggingInterval);
         // A closed group ends no lease, but finishes those that have ended.
         if (agenda.IsCollecting || (isDue && !machine.Role.IsClosed)) Advance(proposals, now);
+        _closures.Run(agenda.Closures, now);
         _releases.Run(agenda.Releases, now);
     }
 

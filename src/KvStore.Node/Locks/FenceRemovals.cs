@@ -19,7 +19,7 @@ internal sealed class FenceRemovals(GroupReplica replica, GroupCalls calls)
     protected override GroupCommand CommandFor(PendingRemoval task) =>
         new() { RemoveFence = new RemoveFence { Lock = task.Lock, Token = task.Token } };
     protected override bool IsDone(in CommandResult answer) => answer.Status == CommandStatus.Ok;
-    protected override GroupCommand Confirmation(PendingRemoval task) =>
+    protected override GroupCommand Confirmation(PendingRemoval task, in CommandResult answer) =>
         new()
         {
             ConfirmFenceRemoval = new ConfirmFenceRemoval

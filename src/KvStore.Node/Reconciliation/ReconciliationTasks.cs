@@ -56,15 +56,19 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
         Call(group, new() { Recheck = new() }, deadline, _ => Call(replica.Group,
             new() { ConfirmRecheck = new() { RecoveryId = agenda.RecoveryId, Group = group.Value } }, deadline));
 
-    private void Verify((GroupId Owner, ulong[] Leases) batch, PendingReconciliation agenda, MonotonicTime deadline)
+    private void Verify(UnverifiedLeases batch, PendingReconciliation agenda, MonotonicTime deadline)
     {
-        var register = new RegisterLeases { Group = replica.Group.Value, Leases = { batch.Leases } };
+        var register = new RegisterLeases
+        {
+            Group = replica.Group.Value, Leases = { batch.Leases }, Closing = { batch.Closing },
+        };
         Call(batch.Owner, new() { RegisterLeases = register }, deadline, answer =>
         {
+            var unusable = UnusableLeases.Parser.ParseFrom(answer.Response ?? []);
             var settle = new SettleLeases
             {
                 Round = agenda.Round, Leases = { batch.Leases },
-                Ended = { EndLeases.Parser.ParseFrom(answer.Response ?? []).Leases },
+                Ended = { unusable.Ended }, Closing = { unusable.Closing },
             };
             Call(replica.Group, new() { SettleLeases = settle }, deadline);
         });

@@ -5,6 +5,7 @@ using KvStore.Protocol.Wire;
 using KvStore.Server.Requests;
 using KvStore.Shared.Updates;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Server.Keys;
 
@@ -65,6 +66,11 @@ internal static class CommandResponses
                 "lease: a lease with this id already exists; nothing changed")
             {
                 Reason = NodeErrorReason.AlreadyExists,
+            },
+        CommandStatus.ResourceExhausted when result.ReadRefusal()?.Cause == RefusalCode.LeaseClosing =>
+            new NodeError(NodeErrorCode.Unavailable, result.DescribeRefusal())
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(10),
             },
         CommandStatus.ResourceExhausted when result.Response is { Length: > 0 } =>
             NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result, "the group is overloaded") with

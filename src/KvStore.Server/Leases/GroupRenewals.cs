@@ -10,6 +10,7 @@ using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Server.Leases;
 
@@ -41,10 +42,14 @@ internal sealed class GroupRenewals(GroupExistenceCheck groups, WritePath writes
             if (result.Status == CommandStatus.FailedPrecondition)
                 throw new NodeException(
                     NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal()));
-            var ended = result.Response is null
-                ? [] : KeepLeasesAlive.Parser.ParseFrom(result.Response).Leases.ToHashSet();
-            response.Renewed.AddRange(leases.Where(lease => !ended.Contains(lease)));
-            response.Ended.AddRange(leases.Where(ended.Contains));
+            var unusable = UnusableLeases.Parser.ParseFrom(result.Response ?? []);
+            var refused = unusable.Ended.Concat(unusable.Closing).ToHashSet();
+            response.Renewed.AddRange(leases.Where(lease => !refused.Contains(lease)));
+            response.Ended.AddRange(unusable.Ended);
+            // Waiting for a closing lease would delay the renewals of the others, so the client asks again instead.
+            if (unusable.Closing is [var closing, ..])
+                response.Error = Errors.ToProto(
+                    new NodeError(NodeErrorCode.Unavailable, new Refusal(RefusalCode.LeaseClosing, closing).Message));
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.LeaseNotFound)
         {

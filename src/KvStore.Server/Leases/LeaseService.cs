@@ -68,7 +68,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             throw new NodeException(error);
         var group = keyspace?.Group ?? await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
         var revoke = new RevokeLease { Lease = request.Lease, KeyspaceId = keyspace?.Id.Value ?? 0 };
-        await CallAsync(group, new GroupCommand { RevokeLease = revoke }, context).ConfigureAwait(false);
+        var revoked = await CallAsync(group, new GroupCommand { RevokeLease = revoke }, context).ConfigureAwait(false);
+        await Task.WhenAll(LeaseUsers.Parser.ParseFrom(revoked.Response ?? []).Groups
+            .Select(user => EndInAsync(new GroupId(user), request.Lease, context))).ConfigureAwait(false);
         return new LeaseRevokeResponse();
     }
 
@@ -124,9 +126,16 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var needsAll = request is { Keyspace.Length: > 0, Keys: true, AllKeys: true };
         var writable =
             request is { Keyspace.Length: > 0, CheckWrite: true } ? access.Writable(context, request.Keyspace) : null;
-        var lease = await node.Leases.FindAsync(group, new LeaseId(request.Lease),
-            needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken, writable)
-            .ConfigureAwait(false);
+        Task<LeaseView?> FindAsync() => node.Leases.FindAsync(group, new LeaseId(request.Lease),
+            needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken, writable);
+        var lease = await FindAsync().ConfigureAwait(false);
+        while (request.Group == 0 && lease is { IsAboutToEnd: true })
+        {
+            // This command revokes nothing. It writes the time to the log, and returns when the lease is not closing.
+            var wait = new RevokeLease { Lease = request.Lease, KeyspaceId = lease.Keyspace.Value, Continues = true };
+            await CallAsync(group, new GroupCommand { RevokeLease = wait }, context).ConfigureAwait(false);
+            lease = await FindAsync().ConfigureAwait(false);
+        }
         if (lease is null || !MatchesKeyspace(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0
                 ? throw NotFound(request.Lease) : new LeaseTimeToLiveResponse { Lease = request.Lease };
@@ -204,6 +213,27 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 command = new() { RevokeLease = new RevokeLease(revoke) { Continues = true } };
             else if (applied is not { Status: CommandStatus.LeaseExists, IsIdStillEnding: true })
                 return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
+        }
+    }
+
+    /// <summary>
+    /// Tells a group that a revoked lease has ended. The owner does so too, but the caller of the revocation should
+    /// find the keys deleted and its puts refused for good.
+    /// </summary>
+    private async Task EndInAsync(GroupId user, ulong lease, RequestContext context)
+    {
+        try
+        {
+            await CallAsync(user, new GroupCommand { EndLeases = new() { Leases = { lease } } }, context)
+                .ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw new NodeException(e.Error with
+            {
+                OutcomeUnknown = true,
+                Message = $"lease {lease:x} was revoked, but its keys in group {user} may remain: {e.Error.Message}",
+            });
         }
     }
 

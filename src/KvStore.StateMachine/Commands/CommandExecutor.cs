@@ -49,6 +49,8 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             return CommandResult.LockedBy(holder.Number);
         return command.Kind switch
         {
+            CommandKind.Put when leases.RefusalIfClosing(command.Lease) is { } closing =>
+                entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, closing),
             CommandKind.Put when leases.Check(range, command.Key, command.Lease) is var refusal
                 and not CommandStatus.Ok => new CommandResult(refusal, range.Revision),
             CommandKind.Put =>

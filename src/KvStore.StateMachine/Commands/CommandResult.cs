@@ -132,6 +132,9 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>AnnounceLease: the id of the announcement, which the later confirmation must match.</summary>
     internal ulong Ticket { get => (ulong)Number; init => Number = (long)value; }
 
+    /// <summary>RegisterLeaseUser: the lease is closing, so the group must not accept puts with it.</summary>
+    internal bool IsLeaseClosing { get => Number != 0; init => Number = value ? 1 : 0; }
+
     /// <summary>EndLeases: the leases have no keys left in the group.</summary>
     internal bool AreAllGone => Flag;
 

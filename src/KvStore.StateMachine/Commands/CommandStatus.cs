@@ -38,6 +38,11 @@ public enum CommandStatus : byte
     /// store the result, so the command can be retried.
     /// </summary>
     ResourceExhausted = 16,
+    /// <summary>
+    /// The lease of a group command is closing, which its caller must not learn before the lease has ended. The node
+    /// repeats the command, and never passes this status to a caller.
+    /// </summary>
+    LeaseClosing = 17,
     /// <summary>The fencing token was never issued for any lock. Nothing was applied.</summary>
     LockNotFound = 20,
     /// <summary>

@@ -31,19 +31,20 @@ internal static class HandOffSteps
     /// </summary>
     /// <param name="handOff">The hand-off.</param>
     /// <param name="asked">The announced leases whose owners have answered <see cref="RegisterLeases"/>.</param>
-    /// <param name="ended">The leases among them that are no longer alive.</param>
+    /// <param name="unusable">The leases among them that are no longer alive.</param>
     public static GroupCommand AdmitLeases(HandOff handOff, IEnumerable<LeaseTicket> asked,
-        IReadOnlyCollection<ulong> ended) => Step(handOff, new()
+        UnusableLeases unusable) => Step(handOff, new()
     {
         AdmitLeases = new AdmitLeases
         {
-            Registered = { asked.ExceptBy(ended, ticket => ticket.Lease) }, Ended = { ended },
+            Registered = { asked.ExceptBy(unusable.Ended, ticket => ticket.Lease) },
+            Ended = { unusable.Ended }, Closing = { unusable.Closing },
         },
     });
 
     /// <summary>
     /// Builds one command for each group that owns any of the announced leases, to register the target group as a user
-    /// of those leases. <see cref="EndedLeases"/> reads the result.
+    /// of those leases. The response of each is an <see cref="UnusableLeases"/>.
     /// </summary>
     public static IEnumerable<(GroupId Owner, GroupCommand Command)> RegisterLeases(HandOff handOff,
         IEnumerable<LeaseTicket> announced) =>
@@ -52,9 +53,6 @@ internal static class HandOffSteps
             {
                 Reconcile = new() { RegisterLeases = new() { Group = handOff.TargetGroup.Value, Leases = { leases } } },
             }));
-
-    public static IReadOnlyCollection<ulong> EndedLeases(in CommandResult registered) =>
-        EndLeases.Parser.ParseFrom(registered.Response ?? []).Leases;
 
     /// <summary>Builds the command that makes the source group stop accepting writes to the range.</summary>
     public static GroupCommand Close(HandOff handOff) => Step(handOff, new() { Close = new CloseRange() });

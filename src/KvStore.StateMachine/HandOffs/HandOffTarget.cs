@@ -58,7 +58,12 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (Begin(handOff) is { } refused) return refused;
         var staged = _staging!.Leases;
         foreach (var answer in answers.Registered)
-            if (leases.TryConfirm(new LeaseId(answer.Lease), answer.Ticket)) staged.Settle(new LeaseId(answer.Lease));
+        {
+            var id = new LeaseId(answer.Lease);
+            if (!leases.TryConfirm(id, answer.Ticket)) continue;
+            if (answers.Closing.Contains(id.Value)) leases.Close(leases.Find(id)!);
+            staged.Settle(id);
+        }
         foreach (var id in answers.Ended.Select(id => new LeaseId(id)))
         {
             if (leases.Find(id) is { IsOwn: false } lease) leases.End(lease);
@@ -226,7 +231,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         {
             if (replacements.TryGetValue(lease, out var replacement)) replaced.Add((key, replacement));
             // The keyspace is checked too, because an etcd client may have chosen the ended lease's id for a new lease.
-            if (leases.IsUsableIn(lease, range.Descriptor.Keyspace)) leases.Attach(lease, key);
+            if (leases.IsUsableIn(lease, range.Descriptor.Keyspace) || leases.IsClosing(lease))
+                leases.Attach(lease, key);
             else if (replacement is not null || entry.Indexes.Covers(key.Keyspace, key.Key.Span))
                 leases.AttachToEnded(lease, key);
             else ended.Add(key);

@@ -17,6 +17,11 @@ internal enum LeasePhase : byte
     /// can be attached to it.
     /// </summary>
     Pending = 2,
+    /// <summary>
+    /// The lease was revoked or is overdue, but another group or a prepared transaction may still accept a put with it.
+    /// It gets no renewals and no new keys, yet keeps its keys and locks, so that no client can observe its end.
+    /// </summary>
+    Closing = 3,
 }
 
 /// <summary>
@@ -68,6 +73,11 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     /// record is kept even after the lease ends.
     /// </summary>
     public int Pins { get; set; }
+    /// <summary>
+    /// Whether a put with this group's lease can take effect without a check in this group's log. The leases of an etcd
+    /// keyspace are never shared, because it has one range.
+    /// </summary>
+    public bool IsShared => IsOwn && Keyspace == KeyspaceId.None && (Users.Count > 0 || Pins > 0);
     /// <summary>Whether the lease has been removed from the lease table.</summary>
     public bool IsGone { get; set; }
     public long Bytes { get; private set; } = LeaseLimits.LeaseBytes;
@@ -97,6 +107,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
         }
         return false;
     }
+
+    public bool IsLiveAt(ulong groupTime) => Phase == LeasePhase.Live && Deadline > groupTime;
 
     /// <summary>Returns the attached keys that are not before a key, without visiting the others.</summary>
     public IEnumerable<AttachedKey> KeysFrom(AttachedKey first) =>

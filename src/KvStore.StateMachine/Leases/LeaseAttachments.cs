@@ -1,5 +1,6 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Leases;
 
@@ -11,6 +12,13 @@ internal sealed class LeaseAttachments(LeaseTable leases)
     /// <summary>Whether a key may be attached to the lease, ignoring the size limit of the lease table.</summary>
     private bool MayAttach(HostedRange range, ulong lease) =>
         leases.IsUsableIn(new LeaseId(lease), range.Descriptor.Keyspace);
+
+    /// <summary>
+    /// Returns the transient refusal of a put with a closing lease, or null. The put must not report that the lease has
+    /// ended, because another group may still accept it.
+    /// </summary>
+    public Refusal? RefusalIfClosing(ulong lease) =>
+        lease != None && leases.IsClosing(new LeaseId(lease)) ? new Refusal(RefusalCode.LeaseClosing, lease) : null;
 
     /// <summary>
     /// Returns <see cref="CommandStatus.Ok"/> if the key may be written with the lease, and otherwise the error.

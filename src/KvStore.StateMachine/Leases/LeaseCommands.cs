@@ -37,9 +37,9 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         GroupCommand.CommandOneofCase.AdvanceLeases => Advance(),
         GroupCommand.CommandOneofCase.AnnounceLease => Announce(new LeaseId(command.AnnounceLease.Lease)),
         GroupCommand.CommandOneofCase.RegisterLeaseUser => Register(command.RegisterLeaseUser),
-        GroupCommand.CommandOneofCase.ConfirmLease =>
-            leases.TryConfirm(new LeaseId(command.ConfirmLease.Lease), command.ConfirmLease.Ticket)
-                ? Changed : NotFound,
+        GroupCommand.CommandOneofCase.ConfirmLease => Confirm(command.ConfirmLease),
+        GroupCommand.CommandOneofCase.CloseLeases => CloseForeign(command.CloseLeases),
+        GroupCommand.CommandOneofCase.ConfirmClosedLeases => ConfirmClosed(command.ConfirmClosedLeases),
         GroupCommand.CommandOneofCase.EndLeases => EndForeign(command.EndLeases),
         GroupCommand.CommandOneofCase.ReleaseLeases => Release(command.ReleaseLeases),
         _ => null,
@@ -85,7 +85,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     /// </summary>
     private bool TryFreeLeaseId(LeaseId id)
     {
-        if (leases.Find(id) is not { } earlier || leases.IsLive(id)) return true;
+        if (leases.Find(id) is not { } earlier || leases.IsLive(id) || leases.IsClosing(id)) return true;
         leases.End(earlier);
         DeleteKeys();
         return leases.Find(id) is null;
@@ -98,34 +98,38 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     private CommandResult KeepAlive(KeepLeasesAlive command)
     {
         // A closed cluster reports every lease as ended, so that lock holders stop before a standby is promoted.
-        KeepLeasesAlive? ended = null;
+        UnusableLeases? unusable = null;
         foreach (var id in command.Leases)
-            if (entry.Role.IsClosed || FindIn(command.KeyspaceId, id) is null || !leases.TryRenew(new LeaseId(id)))
-                (ended ??= new KeepLeasesAlive()).Leases.Add(id);
-        return ended is null ? Changed : Done with { Response = ended.ToByteArray() };
+        {
+            var isKnown = !entry.Role.IsClosed && FindIn(command.KeyspaceId, id) is not null;
+            if (isKnown && leases.TryRenew(new LeaseId(id))) continue;
+            unusable ??= new UnusableLeases();
+            (isKnown && leases.IsClosing(new LeaseId(id)) ? unusable.Closing : unusable.Ended).Add(id);
+        }
+        return unusable is null ? Changed : Done with { Response = unusable.ToByteArray() };
     }
 
     private CommandResult Revoke(RevokeLease command)
     {
         var lease = FindIn(command.KeyspaceId, command.Lease);
-        if (command.Continues)
+        if (!command.Continues)
         {
-            // This command only continues deleting the keys of a lease that was already revoked. If the lease is live,
-            // its id has been granted again in the meantime, so leave the new lease alone.
-            if (lease is not { Phase: LeasePhase.Ending }) return Done;
+            if (lease is not { IsOwn: true, Phase: LeasePhase.Live or LeasePhase.Closing }) return NotFound;
+            leases.Close(lease);
         }
-        else if (lease is not { IsOwn: true, Phase: LeasePhase.Live })
-        {
-            return NotFound;
-        }
-        leases.End(lease);
+        if (lease is not null && leases.IsClosing(lease.Id)) return new(CommandStatus.LeaseClosing, default);
+        // If the lease of a continued revocation is live, its id has been granted again, so leave the new lease alone.
+        if (lease is not { Phase: LeasePhase.Ending }) return Done;
         DeleteKeys();
-        return command.KeyspaceId == 0 ? Changed : Changed with { KeysLeft = lease.Keys.Count };
+        if (command.KeyspaceId != 0) return Changed with { KeysLeft = lease.Keys.Count };
+        if (!command.Continues || lease.Users.Count == 0) return Changed;
+        var users = new LeaseUsers { Groups = { lease.Users.Select(user => user.Value) } };
+        return Changed with { Response = users.ToByteArray() };
     }
 
     private CommandResult Advance()
     {
-        var ended = entry.Role.IsClosed ? 0 : leases.EndDue();
+        var ended = entry.Role.IsClosed ? 0 : leases.CloseDue();
         var deleted = DeleteKeys();
         return ended + deleted > 0 ? Changed : Done;
     }
@@ -138,7 +142,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         if (leases.Announce(id) is not { } lease) return leases.Find(id) is null ? Full : Refused;
         return lease.Phase == LeasePhase.Ending
             ? NotFound
-            : Done with { IsConfirmed = lease.Phase == LeasePhase.Live, Ticket = lease.Ticket };
+            : Done with { IsConfirmed = lease.Phase != LeasePhase.Pending, Ticket = lease.Ticket };
     }
 
     private CommandResult Register(RegisterLeaseUser command)
@@ -146,8 +150,39 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         var id = new LeaseId(command.Lease);
         var user = new GroupId(command.Group);
         if (user == group) return Refused;
-        if (FindIn(keyspace: 0, id.Value) is not { IsOwn: true } lease || !leases.IsLive(id)) return NotFound;
-        return leases.AddUser(lease, user) ? Changed : Done;
+        var isClosing = leases.IsClosing(id);
+        if (FindIn(keyspace: 0, id.Value) is not { IsOwn: true } lease || !(isClosing || leases.IsLive(id)))
+            return NotFound;
+        // A closing lease need not wait for a new user, because that group never accepts a put with it.
+        return Done with { HasChanged = leases.AddUser(lease, user), IsLeaseClosing = isClosing };
+    }
+
+    private CommandResult Confirm(ConfirmLease command)
+    {
+        var id = new LeaseId(command.Lease);
+        if (!leases.TryConfirm(id, command.Ticket)) return NotFound;
+        if (command.Closing) leases.Close(leases.Find(id)!);
+        return Changed;
+    }
+
+    private CommandResult CloseForeign(CloseLeases command)
+    {
+        var closed = new CloseLeases();
+        foreach (var id in command.Leases)
+        {
+            var lease = leases.Find(new LeaseId(id));
+            if (lease is { IsOwn: false }) leases.Close(lease);
+            // A transaction takes effect when it is decided, so a prepared put counts until its part is released.
+            if (lease is not { IsOwn: false, Pins: > 0 }) closed.Leases.Add(id);
+        }
+        return Done with { HasChanged = closed.Leases.Count > 0, Response = closed.ToByteArray() };
+    }
+
+    private CommandResult ConfirmClosed(ConfirmClosedLeases command)
+    {
+        foreach (var id in command.Leases) leases.ConfirmClosed(new LeaseId(id), new GroupId(command.Group));
+        DeleteKeys();
+        return Done;
     }
 
     private CommandResult EndForeign(EndLeases command)

@@ -47,5 +47,5 @@ internal sealed class LeaseExpiryQueue
     }
 
     public static bool HasDeadline(Lease lease) =>
-        !lease.IsGone && lease.Phase != LeasePhase.Ending && lease.Deadline != ulong.MaxValue;
+        !lease.IsGone && lease.Phase is LeasePhase.Live or LeasePhase.Pending && lease.Deadline != ulong.MaxValue;
 }

@@ -9,7 +9,8 @@ namespace KvStore.StateMachine.Leases;
 /// <summary>
 /// The leases of a group, and the group's keys that are attached to them. Deadlines use group time, which is recorded
 /// in the entries, so every replica ends a lease at the same entry and a leader change never shortens a deadline. A
-/// lease counts as expired from its deadline on, although the entry that deletes its keys comes a little later.
+/// lease counts as expired from its deadline on, although the entry that deletes its keys comes a little later. A
+/// shared lease first closes in every group that uses it (docs/internals/guarantees.md).
 /// </summary>
 /// <param name="hasClaim">Whether a lease holds a lock or waits for one. Such a lease outlives its keys.</param>
 internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, bool> hasClaim)
@@ -20,10 +21,13 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     /// This group's expired or revoked leases for which other groups have not yet confirmed that they deleted the
     /// attached keys.
     /// </summary>
-    private readonly SortedSet<LeaseId> _releasing = [];
+    private readonly AwaitedUsers _releasing = new();
+    /// <summary>This group's closing leases with which other groups may still accept puts.</summary>
+    private readonly AwaitedUsers _closing = new();
+    private readonly EtcdLeaseExtension _extension = new(hash);
     /// <summary>
-    /// The live leases whose id does not encode this group: confirmed leases of other groups, and this group's leases
-    /// with a caller-chosen id. Any thread may look up an id. The dictionary is never iterated.
+    /// The live and closing leases whose id does not encode this group: confirmed leases of other groups, and own
+    /// leases with a caller-chosen id. Any thread may look up an id. The dictionary is never iterated.
     /// </summary>
     private readonly ConcurrentDictionary<LeaseId, bool> _known = new();
     /// <summary>
@@ -47,11 +51,6 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     /// must repeat. Tickets never decrease, so a delayed confirmation cannot match a different announcement.
     /// </summary>
     private ulong _lastTicket;
-    /// <summary>
-    /// The newest term in which the leases of etcd keyspaces were extended, or 0 below cluster version 4.
-    /// </summary>
-    private ulong _extendedTerm;
-    private int _keyspaceLeases;
 
     /// <summary>The ended leases that still have keys in this group.</summary>
     public EndedLeases Collecting { get; } = new();
@@ -67,6 +66,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public ulong BytesMax { get; private set; } = LeaseLimits.TableBytesMaxDefault;
     /// <summary>The group time of the entry that is being applied, in microseconds.</summary>
     public ulong Now { get; private set; }
+    /// <summary>Whether shared leases close before they end. It stays set even if a new leader's map lags.</summary>
+    public bool ClosesLeases { get; private set; }
 
     /// <summary>
     /// Raised once during apply when a lease ends in this group, before any of its keys are deleted. The lock table
@@ -83,41 +84,30 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     /// </summary>
     public bool Knows(LeaseId id) => id.Owner == group || _known.ContainsKey(id);
 
-    /// <summary>
-    /// As in etcd, the first entry of a new leader extends the leases of etcd keyspaces, because their holders could
-    /// not renew them without a leader. A lease that an earlier entry has seen expire stays expired.
-    /// </summary>
     public void BeginEntry(ulong groupTime, Term term = default, uint clusterVersion = 0)
     {
-        // Once leases have been extended in any term, keep extending them regardless of the entry's cluster version. A
-        // new leader's entries may carry an older version until its cluster map has caught up.
-        if (term.Value > _extendedTerm
-            && (_extendedTerm > 0 || ClusterFeature.ExtendedEtcdLeases.IsEnabledAt(clusterVersion)))
+        ClosesLeases |= ClusterFeature.ClosingLeases.IsEnabledAt(clusterVersion);
+        if (_extension.IsDue(term, clusterVersion))
         {
-            if (_keyspaceLeases > 0)
-            {
-                foreach (var lease in _leases.Values) lease.Deadline = ExtendedDeadline(lease, groupTime);
-                hash.Change(StateChangeKind.LeasesExtended, (ulong)_keyspaceLeases, 0, 0);
-            }
-            (_extendedTerm, _agendaIsOld) = (term.Value, true);
+            _extension.Extend(_leases.Values, term, Now, groupTime);
+            _agendaIsOld = true;
         }
         Now = groupTime;
     }
 
     /// <summary>The deadline that a lease would have in an entry of this term and time.</summary>
     public ulong DeadlineAt(Lease lease, Term term, ulong groupTime) =>
-        _extendedTerm > 0 && term.Value > _extendedTerm ? ExtendedDeadline(lease, groupTime) : lease.Deadline;
-
-    private ulong ExtendedDeadline(Lease lease, ulong groupTime) =>
-        lease.Keyspace == KeyspaceId.None || !IsLive(lease) ? lease.Deadline
-            : Math.Max(lease.Deadline, groupTime + Math.Min(lease.TimeToLive, LeaseLimits.ExtensionMicrosecondsMax));
+        _extension.IsDue(term) ? EtcdLeaseExtension.DeadlineOf(lease, Now, groupTime) : lease.Deadline;
 
     public void EndEntry()
     {
-        // No other group keeps keys under a standby's replacement lease, because they get a new one when they move.
         foreach (var lease in _emptied)
-            if (lease.Keys.Count == 0 && (lease.Users.Count == 0 || lease.Source != 0) && !hasClaim(lease.Id))
-                End(lease);
+        {
+            if (lease.Keys.Count > 0 || hasClaim(lease.Id)) continue;
+            // No other group keeps keys under a standby's replacement lease, because they get a new one when they move.
+            if (lease.Source != 0) End(lease);
+            else if (lease.Users.Count == 0) Close(lease);
+        }
         _emptied.Clear();
         if (_agendaIsOld) Volatile.Write(ref _agenda, BuildAgenda());
     }
@@ -127,6 +117,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     /// <summary>Whether the lease is alive, so that keys and locks of this group can be attached to it.</summary>
     public bool IsLive(LeaseId id) => _leases.TryGetValue(id, out var lease) && IsLive(lease);
+
+    /// <summary>Whether the lease is no longer alive, but must not be reported as ended yet.</summary>
+    public bool IsClosing(LeaseId id) => Find(id) is { } lease && (lease.Phase == LeasePhase.Closing
+        || (ClosesLeases && lease is { Phase: LeasePhase.Live, IsShared: true } && lease.Deadline <= Now));
 
     /// <summary>Whether the lease is live, and is an ordinary lease or belongs to this keyspace.</summary>
     public bool IsUsableIn(LeaseId id, KeyspaceId keyspace) => _leases.TryGetValue(id, out var lease) && IsLive(lease)
@@ -198,7 +192,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     public bool AddUser(Lease lease, GroupId user)
     {
-        Invariant.That(lease.IsOwn && IsLive(lease), "only a live lease gets users");
+        Invariant.That(lease.IsOwn && lease.Phase != LeasePhase.Ending, "an ended lease gets no users");
         if (!lease.AddUser(user)) return false;
         Bytes += LeaseLimits.UserBytes;
         hash.Change(StateChangeKind.LeaseUserAdded, lease.Id.Value, user.Value, 0);
@@ -214,7 +208,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         Bytes -= LeaseLimits.UserBytes;
         hash.Change(StateChangeKind.LeaseUserRemoved, id.Value, user.Value, 0);
         _agendaIsOld = true;
-        if (lease.Users.Count == 0) _releasing.Remove(id);
+        _releasing.Remove(id, user);
         RemoveIfDone(lease);
         return true;
     }
@@ -259,7 +253,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     {
         if (Find(id) is not { IsOwn: false } lease || lease.Ticket != ticket || lease.Phase == LeasePhase.Ending)
             return false;
-        if (lease.Phase == LeasePhase.Live) return true;
+        if (lease.Phase != LeasePhase.Pending) return true;
         lease.Phase = LeasePhase.Live;
         lease.Deadline = ulong.MaxValue;
         _known[id] = true;
@@ -269,6 +263,31 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     }
 
     // ---- expiry and revocation ----
+
+    /// <summary>
+    /// Stops accepting puts with a lease. An announcement, or an own lease that is not shared, ends at once.
+    /// </summary>
+    public void Close(Lease lease)
+    {
+        if (lease.Phase is LeasePhase.Closing or LeasePhase.Ending) return;
+        if (lease.Phase == LeasePhase.Pending || (lease.IsOwn && !(ClosesLeases && lease.IsShared)))
+        {
+            End(lease);
+            return;
+        }
+        (lease.Phase, _agendaIsOld) = (LeasePhase.Closing, true);
+        _closing.Add(lease.Id, lease.Users);
+        hash.Change(StateChangeKind.LeaseClosing, lease.Id.Value, (ulong)lease.Users.Count, 0);
+    }
+
+    /// <summary>Records that no put with an own lease can take effect in another group any more.</summary>
+    public void ConfirmClosed(LeaseId id, GroupId user)
+    {
+        if (!_closing.Remove(id, user)) return;
+        _agendaIsOld = true;
+        hash.Change(StateChangeKind.LeaseClosing, id.Value, 0, user.Value);
+        EndIfClosed(_leases[id]);
+    }
 
     /// <summary>
     /// Ends a lease, so that no more keys can be attached to it. Its keys are then deleted in batches
@@ -284,21 +303,21 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         hash.Change(StateChangeKind.LeaseEnded, lease.Id.Value, (ulong)lease.Keys.Count, (ulong)lease.Users.Count);
         if (!announced) Ended?.Invoke(lease.Id);
         if (lease.Keys.Count > 0) Collect(lease);
-        if (lease.Users.Count > 0) _releasing.Add(lease.Id);
+        if (lease.Users.Count > 0) _releasing.Add(lease.Id, lease.Users);
         RemoveIfDone(lease);
     }
 
     /// <summary>
-    /// Ends up to <see cref="LeaseLimits.EndsPerEntryMax"/> leases whose deadline has passed, earliest first. Returns
-    /// how many were ended.
+    /// Closes up to <see cref="LeaseLimits.EndsPerEntryMax"/> leases whose deadline has passed, earliest first. Returns
+    /// their number.
     /// </summary>
-    public int EndDue()
+    public int CloseDue()
     {
         var ended = 0;
         while (ended < LeaseLimits.EndsPerEntryMax && _deadlines.Peek() is { } lease && lease.Deadline <= Now)
         {
             _deadlines.Dequeue();
-            End(lease);
+            Close(lease);
             ended++;
         }
         return ended;
@@ -336,7 +355,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     {
         var lease = _leases[id];
         lease.Pins--;
-        RemoveIfDone(lease);
+        if (lease.Phase == LeasePhase.Closing) EndIfClosed(lease);
+        else RemoveIfDone(lease);
     }
 
     // ---- attachments ----
@@ -354,7 +374,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public void Attach(LeaseId id, AttachedKey key)
     {
         var lease = _leases[id];
-        Invariant.That(IsLive(lease) || lease.Pins > 0, "a lease gets keys while it is live or a part has admitted it");
+        Invariant.That(IsLive(lease) || lease.Pins > 0 || IsClosing(id), "an ended lease gets keys only while pinned");
         lease.Attach(key);
         if (lease.Phase == LeasePhase.Ending) Collect(lease);
         Bytes += Lease.BytesOf(key);
@@ -387,14 +407,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public void Capture(GroupState state)
     {
         (state.LeaseNumber, state.LeaseTicket, state.LeaseBytesMax) = (_lastNumber, _lastTicket, BytesMax);
-        state.LeaseTerm = _extendedTerm;
-        state.Leases.AddRange(All.Select(lease => new LeaseState
-        {
-            Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
-            Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
-            Users = { lease.Users.Select(user => user.Value) }, NotRenewable = !lease.IsRenewable,
-            EndsWithKeys = lease.EndsWithKeys, KeyspaceId = lease.Keyspace.Value, SourceLease = lease.Source,
-        }));
+        (state.LeaseTerm, state.ClosesLeases) = (_extension.LastTerm, ClosesLeases);
+        state.Leases.AddRange(All.Select(lease => LeaseCodec.ToRecord(lease, _closing.Of(lease))));
     }
 
     /// <param name="state">The stored state. It omits the attached keys, because each record stores its own
@@ -403,19 +417,13 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public void Restore(GroupState state, IEnumerable<(LeaseId Lease, AttachedKey Key)> attached)
     {
         Invariant.That(_leases.Count == 0);
-        (_lastNumber, _lastTicket, _extendedTerm) = (state.LeaseNumber, state.LeaseTicket, state.LeaseTerm);
+        (_lastNumber, _lastTicket) = (state.LeaseNumber, state.LeaseTicket);
+        (_extension.LastTerm, ClosesLeases) = (state.LeaseTerm, state.ClosesLeases);
         if (state.LeaseBytesMax != 0) BytesMax = state.LeaseBytesMax;
         foreach (var record in state.Leases)
         {
-            var lease = new Lease(new LeaseId(record.Lease), record.TimeToLiveUs, !record.Foreign)
-            {
-                Phase = (LeasePhase)record.Phase, Deadline = record.DeadlineUs, Ticket = record.Ticket,
-                Granter = record.Granter, EndsWithKeys = record.EndsWithKeys,
-                Keyspace = new KeyspaceId(record.KeyspaceId),
-            };
-            (lease.IsRenewable, lease.Source) = (!record.NotRenewable, record.SourceLease);
-            foreach (var user in record.Users) lease.AddUser(new GroupId(user));
-            Insert(lease);
+            Insert(LeaseCodec.FromRecord(record));
+            _closing.Add(new LeaseId(record.Lease), record.OpenUsers.Select(user => new GroupId(user)));
         }
         foreach (var (id, key) in attached)
         {
@@ -426,23 +434,23 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         foreach (var lease in _leases.Values.Where(lease => lease.Phase == LeasePhase.Ending))
         {
             if (lease.Keys.Count > 0) Collecting.Add(lease);
-            if (lease.Users.Count > 0) _releasing.Add(lease.Id);
+            _releasing.Add(lease.Id, lease.Users);
         }
         Now = state.GroupTimeUs;
         Volatile.Write(ref _agenda, BuildAgenda());
     }
 
-    private bool IsLive(Lease lease) => lease.Phase == LeasePhase.Live && lease.Deadline > Now;
+    private bool IsLive(Lease lease) => lease.IsLiveAt(Now);
 
     private ulong DeadlineOf(ulong timeToLive) => Now > ulong.MaxValue - timeToLive ? ulong.MaxValue : Now + timeToLive;
 
     private void Insert(Lease lease)
     {
         _leases.Add(lease.Id, lease);
-        if (lease.Keyspace != KeyspaceId.None) _keyspaceLeases++;
+        if (lease.Keyspace != KeyspaceId.None) _extension.Leases++;
         Bytes += lease.Bytes;
         _agendaIsOld = true;
-        if (lease.Phase == LeasePhase.Live && lease.Id.Owner != group) _known[lease.Id] = true;
+        if (lease.Phase is LeasePhase.Live or LeasePhase.Closing && lease.Id.Owner != group) _known[lease.Id] = true;
         _deadlines.Add(lease);
     }
 
@@ -453,12 +461,17 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         _agendaIsOld = true;
     }
 
+    private void EndIfClosed(Lease lease)
+    {
+        if (lease is { IsOwn: true, Pins: 0 } && !_closing.Of(lease).Any()) End(lease);
+    }
+
     private void RemoveIfDone(Lease lease)
     {
         if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0 || lease.Users.Count > 0 || lease.Pins > 0)
             return;
         _leases.Remove(lease.Id);
-        if (lease.Keyspace != KeyspaceId.None) _keyspaceLeases--;
+        if (lease.Keyspace != KeyspaceId.None) _extension.Leases--;
         lease.IsGone = true;
         Bytes -= lease.Bytes;
         hash.Change(StateChangeKind.LeaseRemoved, lease.Id.Value, 0, 0);
@@ -468,18 +481,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     {
         _agendaIsOld = false;
         _deadlines.DropStale(_leases.Values);
-        var releases = new SortedDictionary<GroupId, List<LeaseId>>();
-        foreach (var id in _releasing.Take(LeaseLimits.LeasesPerCommandMax))
-            foreach (var user in _leases[id].Users)
-            {
-                if (!releases.TryGetValue(user, out var told)) releases.Add(user, told = []);
-                told.Add(id);
-            }
-        return new PendingLeaseWork(_deadlines.Peek()?.Deadline ?? ulong.MaxValue, IsCollecting,
-            [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))])
+        var nextDeadline = _deadlines.Peek()?.Deadline ?? ulong.MaxValue;
+        return new PendingLeaseWork(nextDeadline, IsCollecting, _releasing.NextNotices())
         {
-            ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0
-                ? new(_extendedTerm) : PendingLeaseWork.Empty.ExtendedIn,
+            ExtendedIn = _extension.ExtendedIn, Closures = _closing.NextNotices(),
             HasEndedKeys = Collecting.Count > 0,
         };
     }

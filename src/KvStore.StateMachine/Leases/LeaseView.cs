@@ -16,6 +16,11 @@ public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaini
     /// <summary>The id of the user who granted the lease, or 0 for none.</summary>
     public uint Granter { get; init; }
 
+    /// <summary>
+    /// Whether the lease has no time left, while a put with it may still be accepted. Clients must not learn that yet.
+    /// </summary>
+    public bool IsAboutToEnd { get; init; }
+
     /// <inheritdoc cref="Lease.Keyspace"/>
     public KeyspaceId Keyspace { get; init; }
 

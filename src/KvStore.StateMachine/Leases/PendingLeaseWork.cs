@@ -8,7 +8,7 @@ namespace KvStore.StateMachine.Leases;
 /// <param name="IsCollecting">Whether ended leases still have keys to delete in this group.</param>
 /// <param name="Releases">The other groups that must be notified of ended leases, in order of group id. Each has its
 /// next batch of leases, in order of id.</param>
-internal sealed record PendingLeaseWork(ulong NextDeadline, bool IsCollecting, IReadOnlyList<LeaseRelease> Releases)
+internal sealed record PendingLeaseWork(ulong NextDeadline, bool IsCollecting, IReadOnlyList<LeaseNotice> Releases)
 {
     public static readonly PendingLeaseWork Empty = new(ulong.MaxValue, false, []);
 
@@ -18,9 +18,12 @@ internal sealed record PendingLeaseWork(ulong NextDeadline, bool IsCollecting, I
     /// </summary>
     public Term ExtendedIn { get; init; } = new(ulong.MaxValue);
 
+    /// <summary>The other groups that have yet to close leases, in the form of <see cref="Releases"/>.</summary>
+    public IReadOnlyList<LeaseNotice> Closures { get; init; } = [];
+
     /// <summary>Whether ended leases have keys in this group, including keys that apply has skipped.</summary>
     public bool HasEndedKeys { get; init; }
 }
 
-/// <summary>Expired or revoked leases to which the group <c>User</c> may still have keys attached.</summary>
-internal sealed record LeaseRelease(GroupId User, IReadOnlyList<LeaseId> Leases);
+/// <summary>Leases for which their owner awaits a confirmation from the group <c>User</c>.</summary>
+internal sealed record LeaseNotice(GroupId User, IReadOnlyList<LeaseId> Leases);

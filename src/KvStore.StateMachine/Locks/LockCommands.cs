@@ -80,7 +80,9 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
             default:
                 var result = Acquire(command);
                 // These errors are temporary, so the result is not stored and the client can retry the sequence number.
-                if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.Reconciling) return result;
+                if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.Reconciling
+                    or CommandStatus.LeaseClosing)
+                    return result;
                 sessions.Keep(session, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
                 return result;
         }
@@ -96,6 +98,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
 
     private CommandResult Acquire(AcquireLock command)
     {
+        if (leases.IsClosing(new LeaseId(command.Lease))) return new CommandResult(CommandStatus.LeaseClosing, default);
         if (leases.Find(new LeaseId(command.Lease)) is not { IsOwn: true, IsRenewable: true } lease
             || !leases.IsLive(lease.Id))
             return new CommandResult(CommandStatus.LeaseNotFound, default);

@@ -17,7 +17,9 @@ namespace KvStore.StateMachine.Locks;
 /// </remarks>
 /// <param name="isLive">Whether a lease of this group is still before its deadline. An expired lease is granted no
 /// lock, even before the entry that ends the lease is applied.</param>
-internal sealed class LockTable(StateHasher hash, Func<ulong, bool> isLive)
+/// <param name="isClosing">Whether a lease is closing. Its claim then holds up the queue until the lease has ended,
+/// because dropping the claim would reveal the end.</param>
+internal sealed class LockTable(StateHasher hash, Func<ulong, bool> isLive, Func<ulong, bool> isClosing)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
@@ -283,8 +285,9 @@ internal sealed class LockTable(StateHasher hash, Func<ulong, bool> isLive)
     private void Settle(LockRecord record, LogIndex index)
     {
         if (record.Groups.Count == 0) _closing.Remove(record.Name);
-        while (record.MayGrant && !isLive(record.First.Lease)) Drop(record, record.First.Lease);
-        if (record.MayGrant && !AreGrantsSuspended)
+        while (record.MayGrant && !isLive(record.First.Lease) && !isClosing(record.First.Lease))
+            Drop(record, record.First.Lease);
+        if (record.MayGrant && !AreGrantsSuspended && !isClosing(record.First.Lease))
         {
             LastToken = Math.Max(LastToken + 1, index.Value);
             var before = record.Bytes;

@@ -14,7 +14,7 @@ internal sealed record PendingReconciliation
     public IReadOnlyList<GroupId> AwaitedGroups { get; init; } = [];
 
     /// <summary>The next batch of leases to verify with each owner.</summary>
-    public IReadOnlyList<(GroupId Owner, ulong[] Leases)> Unverified { get; init; } = [];
+    public IReadOnlyList<UnverifiedLeases> Unverified { get; init; } = [];
 
     /// <summary>The log index at which the current verification began.</summary>
     public ulong Round { get; init; }
@@ -32,3 +32,6 @@ internal sealed record PendingReconciliation
             ? $"is verifying leases of these groups: {string.Join(", ", Unverified.Select(batch => batch.Owner))}"
         : BlocksRequests ? "is deleting the keys of expired leases" : null;
 }
+
+/// <summary>Leases to verify with their owner, and those of them that are closing in this group.</summary>
+internal sealed record UnverifiedLeases(GroupId Owner, ulong[] Leases, ulong[] Closing);

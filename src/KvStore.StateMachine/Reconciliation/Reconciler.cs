@@ -131,13 +131,17 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
 
     private CommandResult Register(RegisterLeases command)
     {
-        var ended = new EndLeases();
+        foreach (var id in command.Closing)
+            if (leases.Find(new LeaseId(id)) is { IsOwn: true, Keyspace.Value: 0 } lease) leases.Close(lease);
+        var unusable = new UnusableLeases();
         foreach (var lease in command.Leases)
         {
             var register = new GroupCommand { RegisterLeaseUser = new() { Lease = lease, Group = command.Group } };
-            if (leaseCommands.Apply(register) is { Status: CommandStatus.LeaseNotFound }) ended.Leases.Add(lease);
+            var result = leaseCommands.Apply(register)!.Value;
+            if (result.Status == CommandStatus.LeaseNotFound) unusable.Ended.Add(lease);
+            else if (result.IsLeaseClosing) unusable.Closing.Add(lease);
         }
-        return Done with { Response = ended.ToByteArray() };
+        return Done with { Response = unusable.ToByteArray() };
     }
 
     private void Settle(SettleLeases command)
@@ -145,6 +149,7 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
         // Ignore an answer that was requested before the current verification began, because the lease's owner may
         // since have lost its record that this group uses the lease.
         if (command.Round != _round) return;
+        leaseCommands.Apply(new GroupCommand { CloseLeases = new() { Leases = { command.Closing } } });
         leaseCommands.Apply(new GroupCommand { EndLeases = new() { Leases = { command.Ended } } });
         foreach (var lease in command.Leases)
         {
@@ -163,10 +168,13 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
         {
             RecoveryId = _recoveryId, Round = _round, Recoveries = _recoveries, BlocksRequests = writes.IsBlocked,
             AwaitedGroups = [.. _awaited],
-            Unverified =
-            [
-                .. _unverified.Select(pair => (pair.Key, pair.Value.Take(LeaseLimits.LeasesPerCommandMax).ToArray())),
-            ],
+            Unverified = [.. _unverified.Select(pair => NextBatch(pair.Key, pair.Value))],
         });
+    }
+
+    private UnverifiedLeases NextBatch(GroupId owner, SortedSet<ulong> ids)
+    {
+        var batch = ids.Take(LeaseLimits.LeasesPerCommandMax).ToArray();
+        return new UnverifiedLeases(owner, batch, Array.FindAll(batch, id => leases.IsClosing(new LeaseId(id))));
     }
 }

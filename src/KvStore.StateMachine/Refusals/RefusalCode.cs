@@ -79,6 +79,7 @@ internal enum RefusalCode
     LeaseIdsExhausted = 219,
     CompactionOfFutureRevision = 220,
     AlreadyCompacted = 221,
+    LeaseClosing = 229,
 
     // Idempotency keys
     IdempotencyKeyReused = 290,

@@ -39,6 +39,8 @@ internal static class RefusalMessages
         RefusalCode.EntryResultsTooLarge =>
             "the results of the writes in the same log entry are too large; nothing changed, so retry the write",
         RefusalCode.LeaseNotFound => "put.lease: lease {0:x} does not exist, has expired or was revoked",
+        RefusalCode.LeaseClosing =>
+            "the groups that use lease {0:x} are still agreeing on its state; nothing changed, so retry the call",
         RefusalCode.LeaseTableFull => "put.lease: the group's leases and their keys have reached LeaseMebibytesMax",
         RefusalCode.StaleFence => "lock '{0}': token {1} no longer holds the lock; nothing changed",
         RefusalCode.UnknownFence =>

@@ -144,6 +144,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var value = put.KeepValue ? previous.Value : put.Value.Memory;
         if (put.HasIncrement) value = Sum(put, exists ? previous.Value.Span : "0"u8);
         var lease = put.KeepLease ? before.Lease : put.Lease;
+        // A prepared put pins the lease that it keeps, so a series of them could keep that lease from ending.
+        if (put.KeepLease && mode != RunMode.Finish) RefuseIfClosing(lease);
         var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.Now);
         staged.Add(
             new StagedWrite(put.Key.Memory,
@@ -169,12 +171,19 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private void CheckLease(TransactionPut put)
     {
         if (put.Lease == LeaseAttachments.None || mode == RunMode.Finish) return;
+        RefuseIfClosing(put.Lease);
         var status = leases.Check(range, put.Key.Span, put.Lease, AttachedBytes);
         if (status == CommandStatus.LeaseNotFound)
             throw new TransactionRefusedException(status, new(RefusalCode.LeaseNotFound, put.Lease));
         if (status != CommandStatus.Ok)
             throw new TransactionRefusedException(status, new(RefusalCode.LeaseTableFull));
         AttachedBytes += LeaseAttachments.BytesOf(put.Key.Span);
+    }
+
+    private void RefuseIfClosing(ulong lease)
+    {
+        if (leases.RefusalIfClosing(lease) is { } closing)
+            throw new TransactionRefusedException(CommandStatus.ResourceExhausted, closing);
     }
 
     private TransactionDeleteResult Delete(TransactionDelete delete)

@@ -228,6 +228,38 @@ public class LeaseTests
         for (var seed = first; seed < first + 5; seed++) EndUnderFaults(seed);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void The_end_of_a_lease_stays_hidden_while_its_owner_cannot_reach_a_group_that_uses_it(bool expires)
+    {
+        using var moving = new HandOffs.MovingCluster(VirtualCluster.Started(seed: 12));
+        var (cluster, owner, user) = (moving.World, moving.World.Nodes[0], moving.World.Nodes[1]);
+        moving.Lead(Owner, 0);
+        moving.Lead(Other, 1);
+        var lease = Grant(cluster, TimeSpan.FromSeconds(expires ? 2 : 60));
+        Put(cluster, Owner, lease);
+        Put(cluster, Other, lease);
+        cluster.Network.Isolate(owner.Id, [user.Id]);
+        var revoke = new GroupCommand { RevokeLease = new RevokeLease { Lease = lease.Value } };
+        if (expires) cluster.RunFor(TimeSpan.FromSeconds(5));
+        else Assert.True(Assert.Throws<NodeException>(() => Call(cluster, owner, Owner, revoke)).Error.OutcomeUnknown);
+
+        Assert.Equal(CommandStatus.Ok, Put(cluster, Other, lease));
+        Assert.Equal(CommandStatus.ResourceExhausted, Put(cluster, Owner, lease));
+        Assert.Equal("v", cluster.Get(KeyOf(cluster, Owner)));
+        Assert.Empty(UnusableLeases.Parser.ParseFrom(Call(cluster, owner, Owner, KeepAlive(lease)).Response).Ended);
+        Assert.True(Known(cluster, Owner, lease) is LeaseView { HasEnded: false, IsAboutToEnd: true });
+        Assert.Equal([lease], cluster.Run(owner.Node.Leases.ListAsync(Owner, default, 9, null, default)));
+
+        var repeated = Begin(cluster, owner, Owner, revoke);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Network.Heal();
+        Assert.Equal(CommandStatus.Ok, cluster.Run(repeated).Status);
+        Assert.NotEqual(CommandStatus.Ok, Put(cluster, Other, lease));
+        Assert.Null(cluster.Get(KeyOf(cluster, Owner)));
+        RunUntilGone(cluster, Other);
+        Assert.Equal(CommandStatus.LeaseNotFound, Put(cluster, Other, lease));
+    }
+
     private static void EndUnderFaults(ulong seed)
     {
         using var cluster = VirtualCluster.Started(seed);

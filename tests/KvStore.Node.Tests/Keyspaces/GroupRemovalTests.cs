@@ -41,6 +41,18 @@ public sealed class GroupRemovalTests
         AwaitRemoved(cluster, group);
     }
 
+    [Fact]
+    public void A_lease_ends_although_a_group_that_used_it_was_removed()
+    {
+        using var cluster = new KeyspaceCluster(seed: 3);
+        var (user, owner) = (cluster.CreateEtcd(), cluster.World.RangeOf("a").Group);
+        var lease = cluster.Call(owner, new() { GrantLease = new() { TimeToLiveUs = 3_600_000_000 } }).Id;
+        cluster.Call(owner, new() { RegisterLeaseUser = new() { Lease = lease, Group = user.Value } });
+        cluster.BeginDrop();
+        AwaitRemoved(cluster, user);
+        Assert.Equal(CommandStatus.Ok, cluster.Call(owner, new() { RevokeLease = new() { Lease = lease } }).Status);
+    }
+
     private static void AwaitRemoved(KeyspaceCluster cluster, GroupId group) => cluster.World.RunUntil(
         () => cluster.World.Up.All(each => each.Node.Map!.WasRemoved(group) && each.Node.StatusOf(group) is null),
         TimeSpan.FromMinutes(1));

@@ -29,7 +29,7 @@ internal sealed class FencingModel
         [1] = new FenceTable(new StateHasher(0)), [2] = new FenceTable(new StateHasher(0)),
     };
 
-    private static LockTable NewHome() => new(new StateHasher(0), _ => true);
+    private static LockTable NewHome() => new(new StateHasher(0), _ => true, _ => false);
 
     private LogIndex Next(ulong group) => new(++_indexes[group]);
 

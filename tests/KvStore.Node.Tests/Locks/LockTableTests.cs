@@ -13,7 +13,7 @@ public sealed class LockTableTests
     private readonly LockTable _table;
     private ulong _index = 10;
 
-    public LockTableTests() => _table = new LockTable(new StateHasher(0), lease => !_dead.Contains(lease));
+    public LockTableTests() => _table = new LockTable(new StateHasher(0), lease => !_dead.Contains(lease), _ => false);
 
     private LogIndex Next => new(++_index);
 

@@ -84,6 +84,23 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
     }
 
     [Fact]
+    public async Task When_a_revocation_returns_every_group_has_deleted_its_keys_and_refuses_puts()
+    {
+        for (var round = 0; round < 10; round++)
+        {
+            var options = new KvWriteOptions { Lease = await Client.Leases.GrantUnattendedAsync(TimeToLive) };
+            await Task.WhenAll(Keys.Select(async key => await Client.PutAsync($"{key}-revoked", "v", options)));
+            await Client.Leases.RevokeAsync(options.Lease);
+            await Task.WhenAll(Keys.Select(async key =>
+            {
+                Assert.Null(await Client.GetAsync($"{key}-revoked"));
+                await Assert.ThrowsAsync<KvLeaseNotFoundException>(
+                    async () => await Client.PutAsync($"{key}-revoked", "v", options));
+            }));
+        }
+    }
+
+    [Fact]
     public async Task A_lease_that_ends_elsewhere_is_lost()
     {
         var clock = new ClientClock();

@@ -7,13 +7,15 @@ using KvStore.Simulation.Running;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Simulation.Workloads;
 
 /// <summary>
 /// Clients hold leases with keys in all groups. A lease is certainly alive for most of its TTL after its newest
-/// confirmed renewal was sent. During that time, its keys must exist and renewals must succeed. After all renewals have
-/// stopped, every leased key must be deleted, and every group must remove its leases.
+/// confirmed renewal was sent. During that time, its keys must exist and renewals must succeed. Once a client has
+/// observed the end of a lease in any way, no group may accept a put with it. After all renewals have stopped, every
+/// leased key must be deleted, and every group must remove its leases.
 /// </summary>
 internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 {
@@ -42,7 +44,9 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
         /// <summary>When the newest confirmed grant or renewal was sent.</summary>
         public long Confirmed { get; set; } = confirmed;
         public bool IsRevoked { get; set; }
-        /// <summary>Whether a response has reported the lease as expired.</summary>
+        /// <summary>Whether a group has refused a put because the lease was closing.</summary>
+        public bool IsClosing { get; set; }
+        /// <summary>Whether a response has shown that the lease has expired or was revoked.</summary>
         public bool HasEnded { get; set; }
         public List<string> Keys { get; } = [];
     }
@@ -62,6 +66,8 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
                 await client.ThinkAsync();
             }
             if (client.Random.Chance(40)) await RevokeAsync(client, held);
+            else if (client.Random.Chance(30)) await AwaitExpiryAsync(client, held);
+            foreach (var prefix in held.HasEnded ? KeyPrefixes : []) await PutAsync(client, held, prefix);
         }
     }
 
@@ -89,8 +95,8 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
             {
                 var reply = await CallAsync(client, owned.Key, KeepAlive(part), CallRetry.UntilAnswered);
                 if (!reply.IsAnswered) continue;
-                var ended = reply.Answer.Response is { } response
-                    ? KeepLeasesAlive.Parser.ParseFrom(response).Leases.Count : 0;
+                var unusable = UnusableLeases.Parser.ParseFrom(reply.Answer.Response ?? []);
+                var ended = unusable.Ended.Count + unusable.Closing.Count;
                 if (ended != part.Length)
                     run.Findings.Report(Check,
                         $"{part.Length - ended} leases of group {owned.Key} were renewed after they had ended");
@@ -104,10 +110,34 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
 
     private Task StepAsync(SimulatedClient client, Held held) => client.Random.Next(10) switch
     {
-        < 3 => PutAsync(client, held),
+        < 3 => PutAsync(client, held, client.Random.Pick(KeyPrefixes)),
         < 6 => RenewAsync(client, held),
         _ => ReadAsync(client, held),
     };
+
+    /// <summary>Observes the lease in every way that does not renew it, until one of them shows its end.</summary>
+    private async Task AwaitExpiryAsync(SimulatedClient client, Held held)
+    {
+        while (!held.HasEnded && !client.IsOver)
+        {
+            await (client.Random.Next(5) switch
+            {
+                0 => PutAsync(client, held, client.Random.Pick(KeyPrefixes)),
+                1 or 2 => LookUpAsync(client, held),
+                _ => ReadAsync(client, held),
+            });
+            await client.ThinkAsync();
+        }
+    }
+
+    private async Task LookUpAsync(SimulatedClient client, Held held)
+    {
+        var reply = await client.CallAsync(held.Id.Owner,
+            node => node.Node.Leases.FindAsync(held.Id.Owner, held.Id, keysMax: 0, CancellationToken.None));
+        // With a wrong clock, a deposed leader may answer that it has never heard of the lease.
+        if (run.TrustsLeases && reply is { IsAnswered: true, Answer: null or { HasEnded: true } })
+            ExpectEnded(client, held, "the lease was not found");
+    }
 
     private async Task<Held?> GrantAsync(SimulatedClient client)
     {
@@ -125,9 +155,9 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
         return new Held(lease, timeToLive, sent);
     }
 
-    private async Task PutAsync(SimulatedClient client, Held held)
+    private async Task PutAsync(SimulatedClient client, Held held, string prefix)
     {
-        var key = $"{client.Random.Pick(KeyPrefixes)}-lease-{_numbers++}";
+        var key = $"{prefix}-lease-{_numbers++}";
         _keys.Add(key);
         var outcome =
             await client.WriteAsync(key,
@@ -140,6 +170,15 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
                     },
                 });
         if (!outcome.IsDone) return;
+        if (outcome.Result.ReadRefusal()?.Code == RefusalCode.LeaseClosing)
+        {
+            held.IsClosing = true;
+            await RenewAsync(client, held);
+            return;
+        }
+        // The previous cluster version, from which an upgrade starts, may lack this guarantee.
+        if (outcome.Result.Status == CommandStatus.Ok && held.HasEnded && !run.Options.Upgrades)
+            run.Findings.Report(Check, $"\"{key}\" was put with lease {held.Id} after its end had been observed");
         if (outcome.Result.Status == CommandStatus.Ok) held.Keys.Add(key);
         else if (outcome.Result.Status != CommandStatus.LeaseNotFound)
             run.Findings.Report(Check, $"a put with lease {held.Id} was answered with {outcome.Result.Status}");
@@ -150,10 +189,11 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
     {
         var sent = client.Time;
         var reply = await CallAsync(client, held.Id.Owner, KeepAlive([held.Id]), CallRetry.UntilAnswered);
-        if (!reply.IsAnswered) return;
+        if (!reply.IsAnswered || UnusableLeases.Parser.ParseFrom(reply.Answer.Response ?? []).Closing.Count > 0) return;
         if (!reply.Answer.Flag) ExpectEnded(client, held, "a renewal was refused");
         else if (held.HasEnded) run.Findings.Report(Check, $"lease {held.Id} was renewed after it had ended");
         else if (held.IsRevoked) run.Findings.Report(Check, $"lease {held.Id} was renewed after it had been revoked");
+        else if (held.IsClosing) run.Findings.Report(Check, $"lease {held.Id} was renewed while it was closing");
         else held.Confirmed = sent;
     }
 
@@ -176,6 +216,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
             await CallAsync(client, held.Id.Owner,
                 new GroupCommand { RevokeLease = new RevokeLease { Lease = held.Id.Value } }, CallRetry.WhenRefused);
         if (!reply.IsAnswered) return;
+        held.HasEnded = true;
         await RenewAsync(client, held);
         // If ranges move, a key may have been in another group at the revocation, so the check below does not apply.
         if (run.Options.MovesRanges) return;

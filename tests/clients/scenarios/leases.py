@@ -76,9 +76,8 @@ def releasing_a_lease_deletes_its_keys(stage: Stage) -> None:
     stage.kv.put(stage.name, "", lease=lease)
     assert [stage.kv.lost("lease"), stage.kv.count(stage.name)] == [False, 1]
     stage.kv.release("lease")
-    # A revocation returns before the other groups that use the lease have learned of it.
-    wait_until(lambda: stage.kv.count(stage.name) == 0)
     assert error_of(stage.kv.put, f"{stage.name}/late", "", lease=lease).code == "LEASE_NOT_FOUND"
+    assert stage.kv.count(stage.name) == 0
 
 
 @scenario()

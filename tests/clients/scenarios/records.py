@@ -7,7 +7,6 @@ from typing import Any
 from harness.drivers import error_of
 from harness.scenario import scenario
 from harness.stage import Stage
-from harness.waiting import wait_until
 
 CONTRACT = json.loads(Path("records.json").read_bytes())
 
@@ -60,8 +59,6 @@ def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
         kv.put(key, '{"lines":[]}', lease=stage.rival.lease(codec))
         kv.edit_record(key, codec, ["c"], 5)
         stage.rival.release(codec)
-        # A revocation returns before other groups have learned of it.
-        wait_until(lambda: kv.get(key) is None)
         assert [kv.edit_record(key, codec, [], 5), kv.get(key)] == [False, None]
 
 

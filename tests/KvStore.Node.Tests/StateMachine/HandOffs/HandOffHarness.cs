@@ -177,9 +177,10 @@ internal sealed class HandOffHarness : IDisposable
         }
         while (HandOffSteps.ProgressOf(result) is { UnsettledLeases: > 0, Announced: var asked })
         {
-            var ended = HandOffSteps.RegisterLeases(handOff, asked)
-                .SelectMany(ask => HandOffSteps.EndedLeases(Step(ask.Owner, ask.Command))).ToList();
-            yield return result = Step(handOff.TargetGroup, HandOffSteps.AdmitLeases(handOff, asked, ended));
+            var unusable = new UnusableLeases();
+            foreach (var (owner, command) in HandOffSteps.RegisterLeases(handOff, asked))
+                unusable.MergeFrom(UnusableLeases.Parser.ParseFrom(Step(owner, command).Response));
+            yield return result = Step(handOff.TargetGroup, HandOffSteps.AdmitLeases(handOff, asked, unusable));
         }
     }
 
