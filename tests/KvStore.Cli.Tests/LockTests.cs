@@ -1,3 +1,4 @@
+using KvStore.Cli.LockedCommands;
 using KvStore.Client;
 
 namespace KvStore.Cli.Tests;
@@ -22,6 +23,26 @@ public sealed class LockTests
         Assert.Equal(
             (2, $"kvctl: --fence: '{text}' is not a valid fence; expected the lock name and its fencing token, "
                 + "such as backup:4711\n"), (run.ExitCode, run.Error));
+    }
+
+    [Theory]
+    [InlineData(new[] { 0 }, true)]
+    [InlineData(new[] { 1, 1, 0 }, true)]
+    [InlineData(new[] { 1, 1, 9 }, false)]
+    public async Task A_command_starts_only_while_its_lock_is_safe(int[] safeForSeconds, bool isLost)
+    {
+        var reads = 0;
+        var validity = new LeaseValidity(TimeSpan.FromSeconds(10),
+            () => TimeSpan.FromSeconds(safeForSeconds[Math.Min(reads++, safeForSeconds.Length - 1)]),
+            CancellationToken.None, TimeProvider.System);
+        using var errors = new StringWriter();
+        using var console = new CliConsole(Stream.Null, errors, Stream.Null, _ => null);
+
+        var code = await LockHolderActions.RunAsync(["no-such-command"], "lock 'a'", new KvFence("a", 1), validity,
+            console, CancellationToken.None);
+
+        // The exit code 127 shows an attempt to start the command.
+        Assert.Equal(isLost ? 9 : 127, (int)code);
     }
 
     [Fact]

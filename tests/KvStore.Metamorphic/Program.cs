@@ -8,5 +8,7 @@ return await Task.Run(() => args switch
         new SeedsCommand("contention", ContentionRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
     ["failover", .. var options] =>
         new SeedsCommand("failover", FailoverRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
+    ["lock-scope", .. var options] =>
+        new SeedsCommand("lock-scope", LockScopeRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
     _ => MetamorphicCommand.RunAsync(args, Console.Out, Console.Error),
 });

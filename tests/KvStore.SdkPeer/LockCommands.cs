@@ -1,3 +1,4 @@
+using System.Reflection;
 using KvStore.Client;
 using KvStore.Client.Elections;
 using KvStore.Client.Leases;
@@ -35,6 +36,24 @@ internal sealed class LockCommands(Connection connection)
     {
         _leaders ??= Client.Elections.ObserveAsync(name).GetAsyncEnumerator();
         return await _leaders.MoveNextAsync() ? _leaders.Current?.Value.ToString() : null;
+    }
+
+    /// <summary>Advances the boot clock of all leases in this process, but no timer, as a sleep does.</summary>
+    public static void SleepMachine(double seconds)
+    {
+        var type = typeof(KvClient).Assembly.GetType("KvStore.Client.Internal.Leases.LeaseClock", throwOnError: true)!;
+        var clock = type.GetField("Real", BindingFlags.NonPublic | BindingFlags.Static)!.GetValue(null);
+        var field = type.GetField("_nanoseconds", BindingFlags.NonPublic | BindingFlags.Instance)!;
+        var read = (Func<long>)field.GetValue(clock)!;
+        field.SetValue(clock, () => read() + (long)(seconds * 1e9));
+    }
+
+    /// <summary>Returns whether a listener on a lock learns of its loss within 20 s of a sleep.</summary>
+    public bool NoticesSleep(string name, double seconds)
+    {
+        var lost = connection.Held<KvLock>(name).Lost;
+        SleepMachine(seconds);
+        return lost.WaitHandle.WaitOne(TimeSpan.FromSeconds(20));
     }
 
     public bool Lost(string name) => (connection.Held<object>(name) switch

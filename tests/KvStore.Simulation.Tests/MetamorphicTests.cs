@@ -46,6 +46,13 @@ public sealed class MetamorphicTests
         Assert.Equal(lines[^2], (await RunAsync("failover", "--from", $"{seeds}", "--runs", "1"))[0]);
     }
 
+    [Fact]
+    public async Task A_node_that_missed_the_recreation_of_a_keyspace_does_not_decide_its_lock_names()
+    {
+        var seeds = TestSize.Of(4, 20);
+        Assert.Equal($"{seeds} of {seeds} seeds passed", (await RunAsync("lock-scope", "--runs", $"{seeds}"))[^1]);
+    }
+
     private static async Task<string[]> RunAsync(params string[] arguments)
     {
         var program = Path.Combine(AppContext.BaseDirectory, "KvStore.Metamorphic.dll");

@@ -211,9 +211,7 @@ export class Client implements AsyncDisposable {
 
   /** Waits for a lock, in the order of arrival. */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    const lock = await this.#transport.lockNames.resolve(this.#transport.lockName(name), options.signal);
-    const call = { operation: "lock.acquire", method: "POST", path: `locks/${segment(lock)}/acquire` };
-    return new Lock(...await claim(this.#transport, call, lock, options));
+    return new Lock(...await claim(this.#transport, this.#transport.lockName(name), options));
   }
 
   /** Returns the election of this name. */

@@ -29,10 +29,7 @@ export class Election {
 
   /** Waits until this process is the leader, and publishes the value. */
   async campaign(value: Bytes, options: LockOptions = {}): Promise<Leadership> {
-    const published = copy(value);
-    const name = await this.#transport.lockNames.resolve(this.#name, options.signal);
-    const call = { operation: "election.campaign", method: "POST", path: `elections/${segment(name)}/campaign` };
-    return new Leadership(this.#transport, ...await claim(this.#transport, call, name, options, published));
+    return new Leadership(this.#transport, ...await claim(this.#transport, this.#name, options, copy(value)));
   }
 
   async leader({ signal }: CallOptions = {}): Promise<Leader | undefined> {

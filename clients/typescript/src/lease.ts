@@ -1,8 +1,9 @@
 import type { Bytes } from "./bytes.js";
 import { hasCode, KvError } from "./error.js";
+import { leaseNow, sleepUntil, startLeaseTimer } from "./lease-clock.js";
 import type { CallOptions } from "./options.js";
 import { linkedController, refreshOnRead } from "./signals.js";
-import { backoff, sleep, startTimer } from "./time.js";
+import { backoff, sleep } from "./time.js";
 import type { Transport } from "./transport.js";
 
 export interface LeaseOptions extends CallOptions {
@@ -55,7 +56,7 @@ export class Lease implements AsyncDisposable {
       ? { nearKey: transport.prefix.add(nearKey), keyspace: transport.keyspaceName } : { lock };
     const call = { operation: "lease.grant", method: "POST", path: "leases", body: { ttlMs, ...place }, signal };
     for (const deadline = performance.now() + transport.timeoutMs; ;) {
-      const sentAt = performance.now();
+      const sentAt = leaseNow();
       try {
         return await Lease.hold(transport, await transport.json(call), sentAt, signal);
       } catch (error) {
@@ -65,12 +66,12 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Starts to renew a lease that was requested at `sentAt`. A late answer may have used up any part of the TTL, so its
-   * lease is renewed first. Throws `LEASE_NOT_FOUND` if the lease has not lasted until now.
+   * Starts to renew a lease that was requested at `sentAt`, by `leaseNow`. A late answer may have used up any part of
+   * the TTL, so its lease is renewed first. Throws `LEASE_NOT_FOUND` if the lease has not lasted until now.
    * @internal
    */
   static async hold(transport: Transport, json: LeaseJson, sentAt: number, signal?: AbortSignal): Promise<Lease> {
-    const now = performance.now();
+    const now = leaseNow();
     const isLate = now - sentAt > json.ttlMs / 3;
     if (isLate) await renew(transport, json, signal);
     const lease = new Lease(transport, json, isLate ? now : sentAt);
@@ -85,7 +86,7 @@ export class Lease implements AsyncDisposable {
 
   /** The time for which the lease is certain to last without another renewal. */
   get safeForMs(): number {
-    return this.signal.aborted ? 0 : Math.max(this.#deadline - performance.now(), 0);
+    return this.signal.aborted ? 0 : Math.max(this.#deadline - leaseNow(), 0);
   }
 
   /** Deletes the lease's keys and releases its locks. It is safe to call again. */
@@ -115,15 +116,16 @@ export class Lease implements AsyncDisposable {
   }
 
   #checkDeadline(): void {
-    if (!this.#isOverdue && performance.now() >= this.#deadline) this.#expire();
+    if (!this.#isOverdue && leaseNow() >= this.#deadline) this.#expire();
   }
 
   #expire(): void {
     this.#isOverdue = true;
     // The timer for the deadline can be this late only if the process was unable to run it.
-    const wasBlocked = performance.now() - this.#confirmedAt > this.#ttlMs;
+    const wasBlocked = leaseNow() - this.#confirmedAt > this.#ttlMs;
     const explanation = wasBlocked
-      ? "The event loop was probably blocked, or the process was paused. Use a worker thread, or a longer ttlMs."
+      ? "The event loop was probably blocked, or the process or machine was paused. Use a worker thread, or a longer "
+        + "ttlMs."
       : "No node confirmed a renewal in time.";
     const detail = `Lease ${this.id} could not be renewed within its TTL, so it may have expired. ${explanation}`;
     this.#ended.abort(new KvError({ code: "LEASE_NOT_FOUND", detail }, { cause: this.#lastFailure }));
@@ -132,10 +134,10 @@ export class Lease implements AsyncDisposable {
   async #keepAlive(): Promise<void> {
     const { signal } = this;
     for (;;) {
-      const stopTimer = startTimer(() => this.#expire(), this.#deadline - performance.now());
+      const stopTimer = startLeaseTimer(() => this.#expire(), this.#deadline);
       try {
-        await sleep(this.#confirmedAt + this.#ttlMs / 3 - performance.now(), signal);
-        const sentAt = performance.now();
+        await sleepUntil(this.#confirmedAt + this.#ttlMs / 3, signal);
+        const sentAt = leaseNow();
         await renew(this.#transport, { lease: this.id, ttlMs: this.#ttlMs }, signal);
         signal.throwIfAborted();
         [this.#confirmedAt, this.#lastFailure] = [sentAt, undefined];

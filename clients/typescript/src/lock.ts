@@ -5,7 +5,7 @@ import type { Fence } from "./options.js";
 import { linkedController } from "./signals.js";
 import { nextWait, waitFor } from "./time.js";
 import type { Transport } from "./transport.js";
-import type { Call } from "./wire.js";
+import { segment, type Call } from "./wire.js";
 
 /** The wait of one request. A longer wait repeats the request, which detects a node that no longer answers. */
 const pollMs = 10_000;
@@ -48,27 +48,48 @@ export class Lock implements AsyncDisposable {
 }
 
 /**
- * Waits in the queue of a lock or an election with a new lease.
+ * Waits in the queue of a lock, or of an election if there is a value. `name` is a result of `Transport.lockName`.
  * @internal
  */
-export async function claim(transport: Transport, call: Call, name: string, options: LockOptions, value?: Bytes):
+export async function claim(transport: Transport, name: string, options: LockOptions, value?: Bytes):
   Promise<[Lease, Fence]> {
   const deadline = performance.now() + (options.waitMs ?? Infinity);
-  const lease = await Lease.grant(transport, options, name);
-  const stop = linkedController(options.signal, lease.signal);
-  try {
-    do {
-      const waitMs = nextWait(deadline, pollMs);
-      const body = { lease: lease.id, value, waitMs, stayQueued: true };
-      const { token } = await transport.json<{ token?: string }>({ ...call, body, waitMs, signal: stop.signal });
+  for (;;) {
+    const lock = await transport.lockNames.resolve(name, options.signal);
+    const call = value === undefined
+      ? { operation: "lock.acquire", method: "POST", path: `locks/${segment(lock)}/acquire` }
+      : { operation: "election.campaign", method: "POST", path: `elections/${segment(lock)}/campaign` };
+    const lease = await Lease.grant(transport, options, lock);
+    const stop = linkedController(options.signal, lease.signal);
+    try {
+      const token = await waitInQueue(transport, { ...call, signal: stop.signal }, lease, deadline, value);
+      if (token === undefined) {
+        const detail = `'${lock}' still has another holder. Wait longer or retry.`;
+        throw new KvError({ code: "LOCK_TIMEOUT", detail });
+      }
+      // During the wait, the keyspace may have been created again with another lock scope.
+      const isCurrent = await transport.lockNames.resolve(name, stop.signal) === lock;
       lease.signal.throwIfAborted();
-      if (token !== undefined) return [lease, { lock: name, token: BigInt(token) }];
-    } while (performance.now() < deadline);
-    throw new KvError({ code: "LOCK_TIMEOUT", detail: `'${name}' still has another holder. Wait longer or retry.` });
-  } catch (error) {
-    if (!transport.closed.aborted) await waitFor(lease.dispose(), cleanupWaitMs);
-    throw error;
-  } finally {
-    stop.abort();
+      if (isCurrent) return [lease, { lock, token: BigInt(token) }];
+      await lease.dispose();
+    } catch (error) {
+      if (!transport.closed.aborted) await waitFor(lease.dispose(), cleanupWaitMs);
+      throw error;
+    } finally {
+      stop.abort();
+    }
   }
+}
+
+/** Returns the fencing token, or undefined at the deadline. */
+async function waitInQueue(transport: Transport, call: Call, lease: Lease, deadline: number, value: Bytes | undefined):
+  Promise<string | undefined> {
+  do {
+    const waitMs = nextWait(deadline, pollMs);
+    const body = { lease: lease.id, value, waitMs, stayQueued: true };
+    const { token } = await transport.json<{ token?: string }>({ ...call, body, waitMs });
+    lease.signal.throwIfAborted();
+    if (token !== undefined) return token;
+  } while (performance.now() < deadline);
+  return undefined;
 }

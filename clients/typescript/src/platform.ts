@@ -5,17 +5,33 @@ interface Builtins {
   "node:fs": typeof import("node:fs");
   "node:http": typeof import("node:http");
   "node:https": typeof import("node:https");
+  "node:os": typeof import("node:os");
   "node:tls": typeof import("node:tls");
   "node:util": { TextEncoder: typeof TextEncoder; TextDecoder: typeof TextDecoder };
 }
 
 const { process } = globalThis as {
-  process?: { env?: Record<string, string | undefined>; getBuiltinModule?: (name: string) => unknown };
+  process?: {
+    env?: Record<string, string | undefined>; platform?: string; getBuiltinModule?: (name: string) => unknown;
+  };
 };
 
 /** Returns a module of Node.js, or undefined on another platform. */
 export function builtin<Name extends keyof Builtins>(name: Name): Builtins[Name] | undefined {
   return process?.getBuiltinModule?.(name) as Builtins[Name] | undefined;
+}
+
+/** The module for `readUptime`. Deno would ask the user for a permission to read the uptime. */
+let system = process?.platform === "linux" && !("Deno" in globalThis) ? builtin("node:os") : undefined;
+
+/** Returns the milliseconds since a Linux machine has booted, including its sleep, or undefined if they are unknown. */
+export function readUptime(): number | undefined {
+  try {
+    return system && system.uptime() * 1000;
+  } catch {
+    // A sandbox can deny the call.
+    return system = undefined;
+  }
 }
 
 export function environmentVariable(name: string): string | undefined {

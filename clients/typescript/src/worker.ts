@@ -1,5 +1,6 @@
 import { hasCode, isTransient, KvError } from "./error.js";
 import { finishCall, operationOf, type Job, type JobJson, type RetryOptions } from "./job.js";
+import { leaseNow } from "./lease-clock.js";
 import { Lease, type LeaseOptions } from "./lease.js";
 import { linkedController } from "./signals.js";
 import { nextWait, sleep } from "./time.js";
@@ -55,7 +56,7 @@ export class Worker<J extends Job> {
     const { signal, ttlMs, keyspaceLocks = this.#transport.lockNames.isScopedByClient } = options;
     const deadline = performance.now() + (options.waitMs ?? Infinity);
     do {
-      const [sentAt, waitMs] = [performance.now(), nextWait(deadline, pollMs)];
+      const [sentAt, waitMs] = [leaseNow(), nextWait(deadline, pollMs)];
       const call = { body: { ...retries, ttlMs, keyspaceLocks, waitMs }, waitMs, signal, finishesAttempt: true };
       const json = await this.send<JobJson | undefined>("take", "POST", "/take", call);
       try {

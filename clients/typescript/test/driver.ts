@@ -1,4 +1,6 @@
 // Runs the commands of the scenarios in tests/clients with this SDK. harness/drivers.py there has the protocol.
+import { once } from "node:events";
+import os from "node:os";
 import { createInterface } from "node:readline";
 import {
   Client, KvError, parseTupleKey, tupleKey, type Change, type Entry, type IndexField, type IndexFilter, type Job,
@@ -35,6 +37,13 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
   for await (const item of items) all.push(item);
   return all;
+}
+
+/** Advances the uptime and the wall clock, but no timer, as a sleep does. */
+function sleepMachine(seconds: number): void {
+  const [uptime, now] = [os.uptime, Date.now];
+  os.uptime = () => uptime() + seconds;
+  Date.now = () => now() + seconds * 1000;
 }
 
 function dataCommands(client: () => Client) {
@@ -218,6 +227,12 @@ function coordinationCommands(client: () => Client, held: Map<string, Watch | Le
     release,
     cancel: () => cancellation.abort(),
     lost: (name: string) => (held.get(name) as Lease).signal.aborted,
+    sleep_machine: sleepMachine,
+    notices_sleep(name: string, seconds: number) {
+      const lost = once((held.get(name) as Lock).signal, "abort", { signal: AbortSignal.timeout(20_000) });
+      sleepMachine(seconds);
+      return lost.then(() => true, () => false);
+    },
 
     async watch(prefix: string, { after }: Options) {
       const watch = hold(prefix, await client().watch({ prefix }, { after, previous: true }));

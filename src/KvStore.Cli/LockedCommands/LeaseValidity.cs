@@ -14,6 +14,8 @@ internal sealed record LeaseValidity(TimeSpan TimeToLive, Func<TimeSpan> SafeFor
 {
     private static readonly TimeSpan NoticeMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan KillTime = TimeSpan.FromMilliseconds(20);
+    /// <summary>Timers stop while the machine sleeps, so a wait reads the remaining validity this often.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
 
     public static LeaseValidity Of(KvLock held, TimeSpan timeToLive) =>
         new(timeToLive, () => held.SafeFor, held.Lost, Ambient.Time);
@@ -38,7 +40,7 @@ internal sealed record LeaseValidity(TimeSpan TimeToLive, Func<TimeSpan> SafeFor
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Lost, cancellationToken);
         while (!end.IsCancellationRequested && SafeFor() - left is var more && more > TimeSpan.Zero)
-            await Task.Delay(more < TimeSpan.FromDays(1) ? more : TimeSpan.FromDays(1), Time, end.Token).ConfigureAwait(
+            await Task.Delay(more < CheckInterval ? more : CheckInterval, Time, end.Token).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -35,6 +35,12 @@ internal sealed class LockedCommand(
 
     public async Task<LockedCommandOutcome> RunAsync(CancellationToken interrupted)
     {
+        // After a pause of kvctl, the lock may be lost or about to be lost. The overdue renewal decides which.
+        while (validity.SafeFor() is var left && left <= validity.Notice)
+        {
+            if (left == TimeSpan.Zero) return new(CannotRun, CommandEndReason.Lost);
+            await Task.Delay(LookEvery, validity.Time, interrupted);
+        }
         using var processes = ICommandProcesses.Create(console.Error);
         Task<int> exited;
         try

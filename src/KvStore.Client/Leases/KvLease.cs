@@ -34,7 +34,8 @@ public sealed class KvLease : IAsyncDisposable
     /// <summary>
     /// A token that is cancelled when the lease has expired or may be about to expire. That happens when the cluster
     /// reports that the lease is gone, or when 95% of the TTL has elapsed on the local monotonic clock since the last
-    /// confirmed renewal was sent. A lost lease never recovers. Disposing the lease does not cancel the token.
+    /// confirmed renewal was sent. Unless <see cref="KvClientOptions.TimeProvider"/> is replaced, that clock includes
+    /// the machine's sleep. A lost lease never recovers. Disposing the lease does not cancel the token.
     /// </summary>
     public CancellationToken Lost => _term.Lost;
 

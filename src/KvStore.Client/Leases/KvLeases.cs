@@ -50,7 +50,7 @@ public sealed class KvLeases : IKvLeases
         CancellationToken cancellationToken = default)
     {
         var (id, sent) = await SendGrantAsync(timeToLive, options ?? new(), cancellationToken).ConfigureAwait(false);
-        return new KvLease(new RenewedLease(this, _keepers.Of(id), _client.Options.TimeProvider, id, timeToLive, sent));
+        return new KvLease(new RenewedLease(this, _keepers.Of(id), LeaseClock.Of(_client), id, timeToLive, sent));
     }
 
     /// <summary>Grants a lease that is not renewed automatically. Renew it with <see cref="KeepAliveAsync"/>.</summary>
@@ -159,7 +159,7 @@ public sealed class KvLeases : IKvLeases
         var sent = 0L;
         var answer = await _calls.CallAsync("grant", "grant lease", 0, options.Timeout, (leases, call) =>
         {
-            sent = _client.Options.TimeProvider.GetTimestamp();
+            sent = LeaseClock.Of(_client).GetTimestamp();
             return leases.GrantAsync(request, call).ResponseAsync;
         }, cancellationToken).ConfigureAwait(false);
         return (new KvLeaseId(answer.Lease), sent);

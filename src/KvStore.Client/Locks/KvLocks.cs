@@ -86,9 +86,8 @@ public sealed class KvLocks : IKvLocks
     public async IAsyncEnumerable<KvLockDescription> ListAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var names = LockNamespace.Of(_client, _client.Options.LockScope == KvLockScope.Keyspace
-            || await LockNames.IsScopeFixedAsync(_client, cancellationToken).ConfigureAwait(false)
-                ? KvLockScope.Keyspace : KvLockScope.Cluster);
+        var names =
+            LockNamespace.Of(_client, await LockNames.ScopeOfAsync(_client, cancellationToken).ConfigureAwait(false));
         var (after, more) = (_client.Prefix, true);
         while (more && after.StartsWith(_client.Prefix, StringComparison.Ordinal))
         {
@@ -101,19 +100,19 @@ public sealed class KvLocks : IKvLocks
         }
     }
 
-    internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
-        CancellationToken cancellationToken) =>
-        await ClaimAsync(relativeName,
-            await _client.FullLockNameAsync(relativeName, cancellationToken).ConfigureAwait(false), options, wait,
-            cancellationToken).ConfigureAwait(false);
+    internal Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
+        CancellationToken cancellationToken) => ClaimAsync(relativeName,
+            () => _client.FullLockNameAsync(relativeName, cancellationToken), options, wait, cancellationToken);
 
-    internal async Task<KvLock?> ClaimAsync(string relativeName, string name, KvLockOptions options, TimeSpan? wait,
-        CancellationToken cancellationToken)
+    /// <summary>Returns a lock whose name and lease were still valid after it was granted, or null.</summary>
+    internal async Task<KvLock?> ClaimAsync(string relativeName, Func<ValueTask<string>> readFullName,
+        KvLockOptions options, TimeSpan? wait, CancellationToken cancellationToken)
     {
-        LockCalls.Check(name, options.Value);
         var started = _client.Options.TimeProvider.GetTimestamp();
         while (true)
         {
+            var name = await readFullName().ConfigureAwait(false);
+            LockCalls.Check(name, options.Value);
             var lease =
                 await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
                     .ConfigureAwait(false);
@@ -127,6 +126,10 @@ public sealed class KvLocks : IKvLocks
                 var token =
                     await _calls.AcquireAsync(name, lease.Id, options.Value, left, until.Token).ConfigureAwait(false);
                 if (token == 0) return null;
+                // During the wait, the keyspace may have been created again with another lock scope.
+                if (await readFullName().ConfigureAwait(false) != name) continue;
+                // If the process was paused, the lock may have passed on to the next waiter already.
+                if (lease.SafeFor == TimeSpan.Zero) continue;
                 if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
                 var hold = new AcquiredLock(_client, _calls, lease);
                 return held = new KvLock(hold, relativeName, new KvFence(name, token));

@@ -151,6 +151,7 @@ public sealed class KvEventStream
                 // for many events.
                 for (var size = batchSize; ;)
                 {
+                    held.Lost.ThrowIfCancellationRequested();
                     (var handled, size) =
                         await HandleBatchAsync(key, handler, size, held.Fence, stop.Token).ConfigureAwait(false);
                     if (handled > 0) continue;

@@ -84,12 +84,13 @@ public sealed class KvSemaphore
         if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
             && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
             return permit;
-        // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
-        // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
-        await using var gate =
-            await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
-        return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
-            ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
+        while (true)
+        {
+            permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
+            // Releasing the gate and the other slots takes time, in which the permit can be lost.
+            if (permit.SafeFor > TimeSpan.Zero) return permit;
+            await permit.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Takes a permit if one is available, without waiting.</summary>
@@ -153,6 +154,17 @@ public sealed class KvSemaphore
         if (options.Wait is not { } whole) return options;
         var left = whole - _time.GetElapsedTime(started);
         return options with { Wait = left > TimeSpan.Zero ? left : TimeSpan.Zero };
+    }
+
+    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started,
+        CancellationToken cancellationToken)
+    {
+        // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
+        // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
+        await using var gate =
+            await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
+        return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
+            ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>

@@ -1,6 +1,6 @@
 using KvStore.Node.Time;
+using KvStore.Protocol.Platform;
 using KvStore.Raft;
-using KvStore.Server.Platform;
 
 namespace KvStore.Server.Hosting;
 

@@ -38,6 +38,13 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         return new ListKeyspacesResponse { Keyspaces = { listed.Select(each => StatusOf(each, map, reports)) } };
     }
 
+    public async Task<DescribeKeyspaceResponse> Describe(DescribeKeyspaceRequest request, RequestContext context)
+    {
+        var map = await _keyspaces.ReadMapAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        return map.FindKeyspace(RangeResolver.OrDefault(request.Name)) is { Id.IsIndex: false } found
+            ? new() { Keyspace = KeyspaceMessages.ToProto(found) } : new();
+    }
+
     public async Task<V1.KeyspaceDescriptor> SetQuota(SetKeyspaceQuotaRequest request, RequestContext context) =>
         KeyspaceMessages.ToProto(await _keyspaces.SetQuotaAsync(Find(ranges.Map, request.Name).Id,
             Checked(request.QuotaBytes), CallTimeLimit.Deadline(context, time), FollowerFence.Of(context, node))

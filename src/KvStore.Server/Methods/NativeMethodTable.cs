@@ -154,6 +154,7 @@ internal static class NativeMethodTable
         [
             new(s => s.Create, Writes, ClusterAdmin, Long, Control, MetaLeader),
             new(s => s.List, Reads, AnyAdmin, Long, Listing, Receiver),
+            new(s => s.Describe, Reads, AnyUser, Long, Control, Receiver),
             new(s => s.SetQuota, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
             new(s => s.Place, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
             new(s => s.Drop, Writes, ClusterAdmin, Long, Control, MetaLeader),

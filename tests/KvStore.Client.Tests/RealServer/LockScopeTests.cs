@@ -18,10 +18,11 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
     private readonly string _name = $"k{Guid.NewGuid():N}";
 
     [Fact]
-    public async Task A_node_that_lags_behind_does_not_make_a_keyspace_share_its_locks()
+    public async Task A_lagging_node_of_an_earlier_release_does_not_decide_the_scope()
     {
         await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = true });
         await using var client = Connect(new LaggingNode());
+        await client.Dispatcher.Topology.RefreshAsync();
         Assert.Equal($"l@{_name}", (await client.Locks.TryAcquireAsync("l", Long))?.Fence.Lock);
     }
 
@@ -29,13 +30,13 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
     public async Task The_404_of_a_proxy_does_not_make_a_keyspace_share_its_locks()
     {
         await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = true });
-        await using var client = Connect(new ProxyWithoutProbes());
+        await using var client = Connect(new ProxyWithoutDescribe());
         await client.PutAsync("a", "1");
         Assert.Equal($"l@{_name}", (await client.Locks.TryAcquireAsync("l", Long))?.Fence.Lock);
     }
 
     [Fact]
-    public async Task A_node_that_cannot_ask_the_meta_group_does_not_deny_that_a_keyspace_exists()
+    public async Task A_node_that_cannot_ask_the_meta_group_does_not_report_the_settings_of_a_keyspace()
     {
         await using var nodes = await SomeNodes.StartAsync(3, 3);
         var alone = nodes.Server(1).Node!;
@@ -45,9 +46,29 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
         await Patiently.UntilAsync(() => alone.LeaderOf(GroupId.Meta) != alone.Id, "the node does not lead");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
 
-        using var response = await http.GetAsync(new Uri($"{nodes.Endpoints[0]}/v1/keyspaces/new/settings"));
+        await Task.WhenAll(((string[])["missing", "etcd"]).Select(async keyspace =>
+        {
+            using var response = await http.GetAsync(new Uri($"{nodes.Endpoints[0]}/v1/keyspaces/{keyspace}/settings"));
+            Assert.InRange(response.StatusCode, HttpStatusCode.ServiceUnavailable, HttpStatusCode.GatewayTimeout);
+        }));
+    }
 
-        Assert.InRange(response.StatusCode, HttpStatusCode.ServiceUnavailable, HttpStatusCode.GatewayTimeout);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_worker_does_not_keep_the_scope_of_a_dropped_keyspace(bool ownsLocks)
+    {
+        await using var client = KvClient.Create([Endpoint],
+            new KvClientOptions { Timeout = Patiently.Limit, DefaultKeyspace = _name });
+        var scheduler = new KvScheduler(client, _name);
+        foreach (var isOwn in (bool[])[ownsLocks, !ownsLocks])
+        {
+            await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = isOwn });
+            await scheduler.ScheduleAsync($"{isOwn}", KvSchedule.Once(DateTimeOffset.UnixEpoch));
+            var run = await scheduler.TryTakeAsync(Long).WaitAsync(Patiently.Limit);
+            Assert.Equal(isOwn, run!.Fence.Lock.EndsWith($"@{_name}", StringComparison.Ordinal));
+            await Root.Keyspaces.DropAsync(_name);
+        }
     }
 
     [Fact]
@@ -80,7 +101,7 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
         new KvClientOptions { Timeout = Patiently.Limit, DefaultKeyspace = _name, Transport = KvTransport.Unary },
         address => new InterceptedChannel(address, interceptor));
 
-    /// <summary>Omits the keyspaces from the cluster map until a call makes the node catch up.</summary>
+    /// <summary>Lacks Keyspaces.Describe, and reports shared locks until a call makes the node catch up.</summary>
     private sealed class LaggingNode : Interceptor
     {
         private volatile bool _hasCaughtUp;
@@ -89,6 +110,7 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
+            if (request is DescribeKeyspaceRequest) throw new RpcException(new Status(StatusCode.Unimplemented, ""));
             if (request is ListIndexesRequest) _hasCaughtUp = true;
             var call = continuation(request, context);
             return new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
@@ -96,17 +118,18 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
             async Task<TResponse> AnswerAsync()
             {
                 var response = await call;
-                if (response is ClusterMap map && !_hasCaughtUp) map.Keyspaces.Clear();
+                if (response is ClusterMap map && !_hasCaughtUp)
+                    foreach (var keyspace in map.Keyspaces) keyspace.OwnLocks = false;
                 return response;
             }
         }
     }
 
-    private sealed class ProxyWithoutProbes : Interceptor
+    private sealed class ProxyWithoutDescribe : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncUnaryCallContinuation<TRequest, TResponse> continuation) => request is ProbeRequest
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation) => request is DescribeKeyspaceRequest
             ? throw new RpcException(new Status(StatusCode.Unimplemented, "HTTP status code: 404"))
             : continuation(request, context);
     }

@@ -1,5 +1,6 @@
 import asyncio
 import threading
+import time
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -61,6 +62,15 @@ class Commands(RecordCommands):
         return leader and leader.value.decode()
 
     async def lost(self, name: str) -> Any:
+        return self.held[name].lost
+
+    async def sleep_machine(self, seconds: float) -> None:
+        """Advances the boot clock, but no timer, as a sleep does."""
+        read = time.clock_gettime
+        vars(time)["clock_gettime"] = lambda clock: read(clock) + (seconds if clock == time.CLOCK_BOOTTIME else 0)
+
+    async def notices_sleep(self, name: str, seconds: float) -> Any:
+        await self.sleep_machine(seconds)
         return self.held[name].lost
 
     async def enqueue(self, queue: str, payload: str, delay: float | None = None) -> Any:

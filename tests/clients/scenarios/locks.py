@@ -1,10 +1,12 @@
 from harness.cluster import PLAIN
 from harness.drivers import error_of
-from harness.scenario import scenario
+from harness.scenario import Lane, scenario
 from harness.stage import Stage
 from harness.waiting import wait_until
 
 ACQUIRE = r"^POST \S+/acquire|^\S+Lock/Acquire"
+SLEEP = 3600
+"""A time in seconds that exceeds the default TTL of the drivers."""
 TIMEOUTS = ("LOCK_TIMEOUT", "DEADLINE_EXCEEDED")
 """The error codes of a lock wait that times out. The .NET SDK reports it like any other timeout."""
 
@@ -32,6 +34,41 @@ def the_lock_scope_separates_keyspaces_in_the_same_way_in_all_sdks(stage: Stage)
     stage.connect_string(PLAIN.endpoints, settings).lock(stage.name, wait=0)
     rival = stage.connect_string(PLAIN.endpoints, settings, stage.rival.driver)
     assert error_of(rival.lock, stage.name, wait=0).code in TIMEOUTS
+
+
+@scenario()
+def a_waiter_follows_the_lock_scope_of_a_keyspace_that_was_created_again(stage: Stage) -> None:
+    name, keyspace = stage.name, f"k{stage.name}"
+    PLAIN.send("POST", "keyspaces", {"name": keyspace, "ifNotExists": True})
+    stage.rival.lock(name)
+    waiting = stage.connect(keyspace=keyspace).start("lock", name)
+    wait_for_waiters(name, 1)
+    stage.kv.drop_keyspace(keyspace)
+    stage.kv.create_keyspace_with_own_locks(keyspace)
+    stage.rival.release(name)
+    assert waiting.result()["lock"] == f"{name}@{keyspace}"
+    assert "holder" not in PLAIN.lock(name)
+
+
+@scenario(Lane.WAITING)
+def a_holder_learns_of_its_loss_when_its_machine_wakes(stage: Stage) -> None:
+    kv = stage.connect(driver=stage.start_own_driver())
+    kv.lock(stage.name)
+    assert kv.notices_sleep(stage.name, SLEEP)
+
+
+@scenario(Lane.WAITING)
+def a_lock_that_is_lost_before_its_response_arrives_is_not_handed_out(stage: Stage) -> None:
+    kv = stage.connect_through_proxy(stage.start_own_driver())
+    response = stage.proxy.intercept(ACQUIRE)
+    acquiring = kv.start("lock", stage.name, wait=0)
+    response.wait()
+    kv.sleep_machine(SLEEP)
+    # The lock passes on, as it would have during the sleep.
+    PLAIN.send("DELETE", f"leases/{PLAIN.lock(stage.name)['holder']['lease']}")
+    stage.rival.lock(stage.name)
+    response.deliver()
+    assert error_of(acquiring.result).code in (*TIMEOUTS, "LEASE_NOT_FOUND")
 
 
 @scenario()

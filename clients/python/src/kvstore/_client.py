@@ -11,7 +11,7 @@ from ._codec import DEFAULT_CODEC, Codec
 from ._index import Index, read_status
 from ._index_types import IndexStatus
 from ._lease import Lease, hold_lease
-from ._lock import Election, Lock, claim
+from ._lock import Election, Lock, hold_lock
 from ._lock_names import LockNames
 from ._queue import Queue
 from ._reads import JsonReader, get_entry, key_path, read_entry, read_page, read_pages, read_result, revision_of
@@ -301,10 +301,8 @@ class Client(JsonReader):
     @asynccontextmanager
     async def lock(self, name: str, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Lock]:
         """Waits for a lock in the order of arrival, or raises LOCK_TIMEOUT after `wait`."""
-        name = await self._locks.resolve(name)
-        path = f"locks/{segment(name)}/acquire"
-        async with hold_lease(self._transport, ttl, name) as lease:
-            yield Lock(lease, await claim(self._transport, path, name, lease, wait))
+        async with hold_lock(self._transport, self._locks, name, ttl, wait) as (lease, fence):
+            yield Lock(lease, fence)
 
     def election(self, name: str) -> Election:
         """Returns an election without contacting the cluster."""

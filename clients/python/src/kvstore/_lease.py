@@ -61,7 +61,7 @@ class Lease:
         return os.getpid() == self._pid
 
     async def _start(self) -> bool:
-        """Starts the renewals, or returns false if the lease has expired before its grant arrived."""
+        """Starts the renewals, or returns false if the lease is lost by the time its grant has arrived."""
         # Expiry is final, so a renewal proves that the lease has been valid all the time.
         if _clock.now() >= self._confirmed_at + self._ttl / 3:
             try:
@@ -70,6 +70,9 @@ class Lease:
                 if error.status != 404:
                     raise
                 return False
+        # The process may have been paused while the renewal was on its way.
+        if self.lost:
+            return False
         self._cancel = self._transport.runtime.start(self._keep_alive())
         return True
 

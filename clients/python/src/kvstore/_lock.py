@@ -53,9 +53,7 @@ class Election:
     @asynccontextmanager
     async def campaign(self, value: Bytes, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Leadership]:
         """Waits until this process is the leader, and publishes the value. Leaving the block resigns."""
-        name = await self._locks.resolve(self._name)
-        async with hold_lease(self._transport, ttl, name) as lease:
-            fence = await claim(self._transport, f"elections/{segment(name)}/campaign", name, lease, wait, value)
+        async with hold_lock(self._transport, self._locks, self._name, ttl, wait, value) as (lease, fence):
             yield Leadership(self._transport, lease, fence)
 
     async def leader(self) -> Leader | None:
@@ -81,22 +79,50 @@ class Election:
         return f"elections/{segment(await self._locks.resolve(self._name))}"
 
 
-async def claim(
-    transport: Transport, path: str, name: str, lease: Lease, wait: float | None, value: Bytes = b""
+@asynccontextmanager
+async def hold_lock(
+    transport: Transport, locks: LockNames, name: str, ttl: float, wait: float | None, value: Bytes | None = None
+) -> AsyncIterator[tuple[Lease, Fence]]:
+    """Holds a lock, or the leadership of an election if there is a value."""
+    deadline = _clock.after(wait)
+    while True:
+        full_name = await locks.resolve(name)
+        call = _claiming_call(full_name, is_election=value is not None)
+        async with hold_lease(transport, ttl, full_name) as lease:
+            fence = await _claim(transport, call, full_name, lease, deadline, b"" if value is None else value)
+            # During the wait, the keyspace may have been created again with another lock scope.
+            if await locks.resolve(name) == full_name:
+                _require(lease, full_name)
+                yield lease, fence
+                return
+
+
+def _claiming_call(name: str, *, is_election: bool) -> tuple[str, str]:
+    """Returns the operation and the path."""
+    if is_election:
+        return "election.campaign", f"elections/{segment(name)}/campaign"
+    return "lock.acquire", f"locks/{segment(name)}/acquire"
+
+
+async def _claim(
+    transport: Transport, call: tuple[str, str], name: str, lease: Lease, deadline: float, value: Bytes
 ) -> Fence:
     """Waits in the queue of a lock or an election."""
-    deadline = _clock.after(wait)
-    operation = "lock.acquire" if path.startswith("locks/") else "election.campaign"
+    operation, path = call
     while True:
         poll = min(_clock.until(deadline), _POLL)
         body = bytes_members(value=value) | {"lease": lease.id, "waitMs": milliseconds(poll), "stayQueued": True}
         result = await transport.json(Call(operation, "POST", path, body, wait=poll))
-        if lease.lost:
-            raise KvError("LEASE_NOT_FOUND", f"The lease for '{name}' {lease._loss}. Retry.")
         if result["acquired"]:
             return Fence(name, int(result["token"]))
+        _require(lease, name)
         if _clock.now() >= deadline:
             raise KvError("LOCK_TIMEOUT", f"'{name}' still has another holder. Wait longer or retry.")
+
+
+def _require(lease: Lease, name: str) -> None:
+    if lease.lost:
+        raise KvError("LEASE_NOT_FOUND", f"The lease for '{name}' {lease._loss}. Retry.")
 
 
 def _read_leader(election: Json) -> Leader | None:

@@ -77,6 +77,12 @@ internal sealed class JobWorkerService<TJob>(JobWorkerPlan<TJob> plan, IKvClient
             await using var disposal = scope.ConfigureAwait(false);
             var handle = plan.Handler(scope.ServiceProvider);
             stoppingToken.ThrowIfCancellationRequested();
+            if (job.Lock.SafeFor == TimeSpan.Zero)
+            {
+                JobWorkerLogMessages.Lost(_log, job.Name, plan.Kind, plan.Name);
+                await job.PutBackAsync().ConfigureAwait(false);
+                return;
+            }
             isDelivered = true;
             await handle(job, attempt.Token).ConfigureAwait(false);
             // The handler may have forgotten to await its call. Completing the job here would drop that call's writes.

@@ -54,13 +54,17 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
         {
             var scope = scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await scope.ServiceProvider.GetRequiredService<TWorker>().RunAsync(leadership.Fence, term.Token)
-                    .ConfigureAwait(false);
+            {
+                var worker = scope.ServiceProvider.GetRequiredService<TWorker>();
+                leadership.Lost.ThrowIfCancellationRequested();
+                await worker.RunAsync(leadership.Fence, term.Token).ConfigureAwait(false);
+            }
             // The worker has finished, but this instance keeps the leadership. If it resigned, another instance would
             // be elected and would repeat the finished work.
             await Ambient.Delay(Timeout.InfiniteTimeSpan, term.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (term.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (term.IsCancellationRequested || leadership.Lost.IsCancellationRequested)
         {
             if (!stoppingToken.IsCancellationRequested) SingletonLogMessages.Lost(_log, name);
         }

@@ -19,7 +19,7 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
     private static readonly TimeSpan Together = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(1);
 
-    private readonly TimeProvider _time = client.Options.TimeProvider;
+    private readonly TimeProvider _time = LeaseClock.Of(client);
     private readonly Lock _gate = new();
     private readonly Dictionary<KvLeaseId, RenewedLease> _leases = [];
     private TaskCompletionSource _changed = New();

@@ -51,7 +51,6 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private uint _clusterVersion;
     private Topology _current = Topology.Empty;
     private volatile FrozenDictionary<string, SizeLimits> _limits = FrozenDictionary<string, SizeLimits>.Empty;
-    private volatile Dictionary<string, bool> _ownsLocks = [];
 
     public Topology Current => Volatile.Read(ref _current);
 
@@ -101,9 +100,6 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>The size limits of a keyspace, or null if the newest map does not have it.</summary>
     public SizeLimits? LimitsOf(string keyspace) => _limits.GetValueOrDefault(keyspace);
-
-    /// <summary>Whether a keyspace has its own locks, or null if the newest map does not have it.</summary>
-    public bool? OwnsLocks(string keyspace) => _ownsLocks.TryGetValue(keyspace, out var owns) ? owns : null;
 
     /// <summary>
     /// Starts a refresh of the map, or joins the refresh in progress. The task completes when one node has returned a
@@ -218,9 +214,6 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             Volatile.Write(ref _clusterVersion, Math.Max(_clusterVersion, map.ClusterVersion));
             if (map.Revision >= known.Revision) _isReadOnly = map.Role?.Kind == ClusterRoleKind.ReadOnly;
             if (map.Revision >= known.Revision) _limits = SizeLimits.Of(map);
-            if (map.Revision >= known.Revision)
-                _ownsLocks = map.Keyspaces.DistinctBy(each => each.Name)
-                    .ToDictionary(each => each.Name, each => each.OwnLocks);
             var leaderChanged = false;
             foreach (var group in map.Groups)
             {

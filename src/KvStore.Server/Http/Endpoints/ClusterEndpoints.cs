@@ -58,24 +58,14 @@ internal static class ClusterEndpoints
         call.SendNoContent();
     }
 
-    /// <summary>
-    /// Clients use unscoped lock names after a 404, so a node that merely lags behind must not return that status.
-    /// </summary>
+    /// <summary>Clients derive their lock names from the response, even from a 404, so it is linearizable.</summary>
     public static async Task DescribeKeyspaceAsync(HttpCall call)
     {
-        if (await FindAsync().ConfigureAwait(false) is not { } keyspace)
-        {
-            // Every user may list indexes, and the node first catches up with the meta group.
-            await call.CallAsync<ListIndexesRequest, ListIndexesResponse>(new() { Keyspace = call.Target.Keyspace })
-                .ConfigureAwait(false);
-            keyspace = await FindAsync().ConfigureAwait(false) ?? throw new ProblemException(
-                new Problem(NodeErrorCode.NotFound, $"there is no keyspace '{call.Target.Keyspace}'"));
-        }
+        var response = await call.CallAsync<DescribeKeyspaceRequest, DescribeKeyspaceResponse>(
+            new() { Name = call.Target.Keyspace }).ConfigureAwait(false);
+        var keyspace = response.Keyspace ?? throw new ProblemException(
+            new Problem(NodeErrorCode.NotFound, $"there is no keyspace '{call.Target.Keyspace}'"));
         await call.SendJsonAsync(json => json.WriteBoolean("ownLocks", keyspace.OwnLocks)).ConfigureAwait(false);
-
-        async Task<Protocol.V1.KeyspaceDescriptor?> FindAsync() =>
-            (await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>(new()).ConfigureAwait(false))
-            .Keyspaces.FirstOrDefault(each => each.Name == call.Target.Keyspace);
     }
 
     public static async Task DropKeyspaceAsync(HttpCall call)

@@ -198,11 +198,15 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         var unused = claims.Select(claim => claim.Lock).ToHashSet();
         try
         {
+            // Starting a job uses up one of its attempts, even if its lock is already lost.
+            claims.RemoveAll(claim => claim.Lock.SafeFor == TimeSpan.Zero);
             await StartAsync([.. claims.Take(Waiting().Count)], unused).ConfigureAwait(false);
         }
         finally
         {
-            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
+            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(
+                held.SafeFor == TimeSpan.Zero ? JobReleaseReason.Returned : JobReleaseReason.Kept)))
+                .ConfigureAwait(false);
         }
     }
 
@@ -233,7 +237,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
                 continue;
             }
             var isDelivered = false;
-            while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
+            while (!isDelivered && held.SafeFor > TimeSpan.Zero && waiting.TryDequeue(out var request))
+                isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
             else undelivered.Add(job);
             // This job had been started before, so its previous worker abandoned it. That worker may have crashed while

@@ -13,10 +13,9 @@ internal static class JobLockScope
     private const string Keyspace = "keyspace", Cluster = "cluster";
 
     /// <summary>Returns the namespace of the jobs' locks, and records the client's scope if there is none.</summary>
-    public static async Task<LockNamespace> AgreeAsync(KvClient client, string key)
+    public static async Task<LockNamespace> AgreeAsync(KvClient client, LockKeyspace keyspace, string key)
     {
-        if (await LockNames.IsScopeFixedAsync(client, CancellationToken.None).ConfigureAwait(false))
-            return LockNamespace.Of(client, KvLockScope.Keyspace);
+        if (keyspace.IsScopeFixed) return LockNamespace.Of(client, KvLockScope.Keyspace);
         try
         {
             return client.LockNames.Adopt(client, key, await ReadAsync(client, key).ConfigureAwait(false)
@@ -31,8 +30,8 @@ internal static class JobLockScope
 
     /// <summary>Like <see cref="AgreeAsync"/>, but records nothing.</summary>
     public static async Task<LockNamespace> FindAsync(KvClient client, string key) => LockNamespace.Of(client,
-        await LockNames.IsScopeFixedAsync(client, CancellationToken.None).ConfigureAwait(false) ? KvLockScope.Keyspace
-            : await ReadAsync(client, key).ConfigureAwait(false) ?? KvLockScope.Cluster);
+        (await LockKeyspace.ReadAsync(client, CancellationToken.None).ConfigureAwait(false)).IsScopeFixed
+            ? KvLockScope.Keyspace : await ReadAsync(client, key).ConfigureAwait(false) ?? KvLockScope.Cluster);
 
     private static async Task<KvLockScope?> ReadAsync(KvClient client, string key) =>
         await client.GetAsync(key).ConfigureAwait(false) is { } entry ? Parse(entry) : null;

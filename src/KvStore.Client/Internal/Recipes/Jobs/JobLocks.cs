@@ -52,15 +52,17 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         if (client is not KvClient own)
             return await AcquireAloneAsync(names, name => client.Locks.TryAcquireAsync(name, options))
                 .ConfigureAwait(false);
+        // The keyspace is read after the jobs were found. If it is replaced later, starting those jobs fails.
+        var keyspace = await LockKeyspace.ReadAsync(own, CancellationToken.None).ConfigureAwait(false);
         if (options.Renewal == KvLockRenewal.None)
         {
-            var scope = await JobLockScope.AgreeAsync(own, scopeKey).ConfigureAwait(false);
-            return await AcquireAloneAsync(names, name => own.Locks.ClaimAsync(
-                name, scope.FullName(name), options, TimeSpan.Zero, CancellationToken.None)).ConfigureAwait(false);
+            var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
+            return await AcquireAloneAsync(names, name => own.Locks.ClaimAsync(name, () => new(scope.FullName(name)),
+                options, TimeSpan.Zero, CancellationToken.None)).ConfigureAwait(false);
         }
         for (var attempt = 1; ; attempt++)
         {
-            var shared = await ReserveAsync(own, names).ConfigureAwait(false);
+            var shared = await ReserveAsync(own, keyspace, names).ConfigureAwait(false);
             try
             {
                 return await AllOrNoneAsync([.. names.Select(name => AcquireAsync(shared, name))])
@@ -139,19 +141,21 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
     /// Reserves the lock names under the lease that accepts new locks, so that a rotation does not revoke that lease. A
     /// new lease is granted if necessary.
     /// </summary>
-    private async Task<SharedLease> ReserveAsync(KvClient own, IReadOnlyList<string> names)
+    private async Task<SharedLease> ReserveAsync(KvClient own, LockKeyspace keyspace, IReadOnlyList<string> names)
     {
         lock (_gate)
         {
-            if (_open is { Lease.HasEnded: false, Acquisitions: < LocksPerLeaseMax }) return _open.Reserve(names);
+            if (_open is { Acquisitions: < LocksPerLeaseMax } && _open.Keyspace == keyspace
+                && _open.Lease.SafeFor > TimeSpan.Zero)
+                return _open.Reserve(names);
         }
-        var scope = await JobLockScope.AgreeAsync(own, scopeKey).ConfigureAwait(false);
+        var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
         LockCalls.Check(scope.FullName(names[0]), options.Value);
         var lease = await own.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(scope.FullName(names[0])))
             .ConfigureAwait(false);
         lock (_gate)
         {
-            _leases.Add(_open = new SharedLease(own, lease, scope));
+            _leases.Add(_open = new SharedLease(own, lease, keyspace, scope));
             return _open.Reserve(names);
         }
     }
@@ -251,9 +255,11 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
     }
 
     /// <summary>A lease and its locks. The lock of the enclosing class guards the mutable members.</summary>
-    private sealed class SharedLease(KvClient client, KvLease lease, LockNamespace scope)
+    private sealed class SharedLease(KvClient client, KvLease lease, LockKeyspace keyspace, LockNamespace scope)
     {
         public KvLease Lease => lease;
+
+        public LockKeyspace Keyspace => keyspace;
 
         public LockCalls Calls { get; } = new(client);
 

@@ -1,0 +1,45 @@
+// The clock of leases, which counts the time for which the machine sleeps. `performance.now` and timers stop during
+// sleep on Linux, so this clock adds the time that a second clock has gained on them.
+import { readUptime } from "./platform.js";
+import { sleep, startTimer } from "./time.js";
+
+/** No event reports a wake-up, so a timer looks at the clock this often. */
+const checkMs = 250;
+/** A smaller step back cannot be told apart from the coarse wall clock of a browser. */
+const stepMinMs = 200;
+
+let sleptMs = 0;
+/** How far the second clock is known to be ahead of `performance.now`. */
+let leadMs: number | undefined;
+let last = { wall: NaN, monotonic: NaN };
+
+/** Returns monotonic milliseconds. Where the second clock is the wall clock, a step forward counts as sleep. */
+export function leaseNow(): number {
+  const [before, wall] = [performance.now(), Date.now()];
+  // Reading the uptime is slow, so it happens about once per millisecond at most.
+  if (wall === last.wall && before - last.monotonic < 1) return before + sleptMs;
+  last = { wall, monotonic: before };
+  const uptime = readUptime();
+  // The process can be paused at any point, so the lead is known only within these bounds.
+  const now = performance.now();
+  const [least, most] = [(uptime ?? wall) - now, (uptime ?? wall) - before];
+  if (leadMs === undefined || (uptime === undefined && most < leadMs - stepMinMs)) leadMs = most;
+  if (least > leadMs) [sleptMs, leadMs] = [sleptMs + least - leadMs, least];
+  return now + sleptMs;
+}
+
+/** Calls back when `leaseNow` has reached the deadline. Returns a function that stops the timer. */
+export function startLeaseTimer(callback: () => void, deadline: number): () => void {
+  const start = (): (() => void) => startTimer(() => {
+    if (leaseNow() >= deadline) callback();
+    else stop = start();
+  }, Math.min(deadline - leaseNow(), checkMs));
+  let stop = start();
+  return () => stop();
+}
+
+/** Waits until `leaseNow` has reached the deadline. If the signal is aborted, throws its reason. */
+export async function sleepUntil(deadline: number, signal: AbortSignal): Promise<void> {
+  do await sleep(Math.min(deadline - leaseNow(), checkMs), signal);
+  while (leaseNow() < deadline);
+}
