@@ -40,6 +40,11 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// </summary>
     public string? RuntimeVersion { get; init; }
 
+    /// <summary>
+    /// Problems of the node's runtime that do not affect its readiness, such as a workaround that is not in effect.
+    /// </summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     internal static KvNodeStatus From(StatusResponse status) => new(
         status.NodeId,
         status.ClusterId,
@@ -52,6 +57,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     {
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
         RuntimeVersion = status.RuntimeVersion.Length > 0 ? status.RuntimeVersion : null,
+        Warnings = status.Warnings.Count == 0 ? Array.Empty<string>() : status.Warnings,
         NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
         Memory = status.Memory is { } memory ? KvMemoryStatus.From(memory) : null,
         Encryption = status.Encryption is { } encryption ? KvEncryptionStatus.From(encryption) : null,

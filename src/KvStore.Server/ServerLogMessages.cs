@@ -12,6 +12,9 @@ internal static partial class ServerLogMessages
     [LoggerMessage(420, LogLevel.Information, "Starting KvStore {Release} on .NET {Runtime}.")]
     public static partial void Starting(ILogger logger, string release, Version runtime);
 
+    [LoggerMessage(421, LogLevel.Warning, "{Warning}")]
+    public static partial void WorkaroundInactive(ILogger logger, string warning);
+
     [LoggerMessage(1, LogLevel.Information,
         "Node {Node} serves clients on {Client}, peers on {Peer}, HTTP on {Http}; data in {Directory}.")]
     public static partial void Started(ILogger logger, ulong node, string client, string peer, string http,

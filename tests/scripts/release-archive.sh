@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Unpacks the release archive as docs/start/install.md describes, and checks its checksum and that the server and kvctl
-# run.
+# run. The server must have its workaround for Kestrel, which depends on what the native compiler keeps.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
@@ -8,8 +8,13 @@ set -euo pipefail
 # The archive is always built for the portable CPU baseline. If KV_CPU selects another CPU, that build would replace the
 # programs that other tests are running.
 [ -z "${KV_CPU:-}" ] || { echo "skipped release-archive: KV_CPU is set"; exit 0; }
-home=$(mktemp -d)
-trap 'rm -rf "$home"' EXIT
+claim_cluster
+home=$directory
+cluster() {
+  KVSTORE_SERVER=$home/installed/KvStore.Server \
+    "$home/installed/kvctl" local "$@" --directory "$home/cluster" >"$home/cluster.out" 2>&1
+}
+trap '[ ! -d "$home/cluster" ] || cluster down || cat "$home/cluster.out"; rm -rf "$home"' EXIT
 cd "$home"
 
 pack_once "$home"
@@ -26,6 +31,10 @@ if [ ! -f installed/KvStore.Server.dll ] && [ ! -f installed/kvctl.dll ]; then
     done
   done
 fi
+cluster up --nodes 1 --base-port "$base_port" || fail "the archive's node does not start: $(cat cluster.out)"
+grep -e 'Starting KvStore' -e 'The workaround' cluster/node-1/log >started || true
+grep -q 'Starting KvStore' started || fail "the archive's node has no log"
+! grep 'The workaround' started || fail "the archive's server lacks the workaround for Kestrel"
 diff -r "$root/src/KvStore.Protocol/Protos/kvstore/v1" installed/protos/kvstore/v1 || fail "the archive lacks the .proto files of the gRPC API"
 
 mkdir broken

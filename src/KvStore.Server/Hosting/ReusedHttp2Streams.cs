@@ -1,5 +1,6 @@
 using System.Reflection;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace KvStore.Server.Hosting;
 
@@ -23,14 +24,29 @@ internal static class ReusedHttp2Streams
     public static readonly FieldInfo? IsScheduled =
         Type.GetType($"{Namespace}.Http2OutputProducer, {Assembly}")?.GetField("_isScheduled", Private);
 
-    /// <summary>The middleware that clears the mark. It does nothing in a Kestrel that has other fields.</summary>
+    /// <summary>Explains why the workaround is not in effect, or is null if it is.</summary>
+    public static readonly string? Warning =
+        Check(typeof(KestrelServerOptions).Assembly.GetName().Version?.Major, Output, IsScheduled);
+
+    /// <summary>Add a major version only after reading its code, because a field can change its meaning.</summary>
+    public static string? Check(int? major, FieldInfo? output, FieldInfo? isScheduled)
+    {
+        var cause = major is not (10 or 11) ? "has not been verified with this version"
+            : output is null || output.FieldType != isScheduled?.DeclaringType || isScheduled.FieldType != typeof(bool)
+                ? "cannot find the fields that it needs" : null;
+        return cause is null ? null
+            : $"The workaround for lost HTTP/2 responses is not in effect in Kestrel {major}, because it {cause}. A "
+                + "rare call may wait until its deadline. Use the runtime of the release archive, or upgrade KvStore.";
+    }
+
+    /// <summary>The middleware that clears the mark. It does nothing if there is a <see cref="Warning"/>.</summary>
     public static RequestDelegate Repair(RequestDelegate next)
     {
-        if (Output?.DeclaringType is not { } stream || IsScheduled?.FieldType != typeof(bool)) return next;
-        object cleared = false;
+        if (Warning is not null) return next;
+        var (stream, cleared) = (Output!.DeclaringType!, (object)false);
         return http =>
         {
-            if (stream.IsInstanceOfType(http.Features)) IsScheduled.SetValue(Output.GetValue(http.Features), cleared);
+            if (stream.IsInstanceOfType(http.Features)) IsScheduled!.SetValue(Output.GetValue(http.Features), cleared);
             return next(http);
         };
     }

@@ -8,6 +8,7 @@ using KvStore.Raft;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
 using KvStore.Server.Encryption;
+using KvStore.Server.Hosting;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -125,6 +126,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             EtcdPasswordsWithoutTls = options.EtcdPasswordsWithoutTls,
             Encryption = encryption?.Status ?? new EncryptionStatus(),
         };
+        if (ReusedHttp2Streams.Warning is { } warning) answer.Warnings.Add(warning);
         if (node.ReportMemory() is { } memory)
             answer.Memory = new MemoryStatus
             {

@@ -32,6 +32,19 @@ public sealed class ReusedHttp2StreamsTests : IAsyncLifetime
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         Assert.True(marker.HasMarked);
+        Assert.Null(ReusedHttp2Streams.Warning);
+    }
+
+    [Theory]
+    [InlineData(11, true, null)]
+    [InlineData(12, true, "has not been verified")]
+    [InlineData(10, false, "cannot find the fields")]
+    public void An_unknown_Kestrel_is_reported(int major, bool hasField, string? cause)
+    {
+        var warning = ReusedHttp2Streams.Check(major, ReusedHttp2Streams.Output,
+            hasField ? ReusedHttp2Streams.IsScheduled : null);
+        if (cause is null) Assert.Null(warning);
+        else Assert.Contains(cause, warning, StringComparison.Ordinal);
     }
 
     /// <summary>Puts each stream into the state that Kestrel's race leaves, before any middleware runs.</summary>
