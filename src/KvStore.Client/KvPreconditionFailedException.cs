@@ -23,6 +23,7 @@ public sealed class KvPreconditionFailedException : KvException
     /// <summary>
     /// For a write with <see cref="KvErrorReason.UniqueViolation"/>, the values that are taken, as a JSON array.
     /// </summary>
+    /// <remarks>With <see cref="KvTransport.Unary"/>, it is null if the array exceeds about 2 KiB.</remarks>
     public string? IndexValues { get; init; }
 
     /// <inheritdoc/>

@@ -13,6 +13,9 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     internal static NodeError Stopping { get; } =
         new(NodeErrorCode.Unavailable, "the node is stopping") { Reason = NodeErrorReason.Stopping };
 
+    /// <summary>The text for people. It is shortened if it quotes a long input.</summary>
+    public string Message { get; init => field = ErrorText.Shorten(value); } = ErrorText.Shorten(Message);
+
     /// <summary>The cause, for code that must distinguish errors. Such code never examines the message.</summary>
     public NodeErrorReason Reason { get; init; } = NodeErrorReason.Other;
     public bool OutcomeUnknown { get; init; }

@@ -34,6 +34,19 @@ public sealed class IndexCommandTests(SingleNode node) : IClassFixture<SingleNod
         await FailAsync("index query users/ email", 3);
     }
 
+    [Theory]
+    [InlineData(64)]
+    [InlineData(2045)]
+    public async Task Put_of_a_long_duplicate_exits_with_4_and_shows_the_value(int length)
+    {
+        var digest = new string('d', length);
+        await RunAsync($"index create files{length}/ digest --field /digest --unique");
+        await RunAsync($$"""put files{{length}}/1 {"digest":"{{digest}}"}""");
+        var error = await FailAsync($$"""put files{{length}}/2 {"digest":"{{digest}}"}""", 4);
+        // The message of a unary call omits the middle of the longest value.
+        Assert.Matches("""\["d{32}(d*\.\.\.d*)?d{32}"\]""", error);
+    }
+
     [Fact]
     public async Task A_query_parses_its_values_as_the_types_of_the_fields_and_reads_all_pages()
     {

@@ -47,7 +47,14 @@ internal sealed class GrpcTransport : IApiTransport
         }
         catch (Exception e) when ((call.Context.Confine(e) ?? (e as NodeException)?.Error) is { } error)
         {
-            throw Errors.ToRpc(error);
+            throw Fit(Errors.ToRpc(error), call.Context);
+        }
+        catch (RpcException e) when (Fit(e, call.Context) is var fitted && fitted != e)
+        {
+            throw fitted;
         }
     }
+
+    private static RpcException Fit(RpcException failure, RequestContext context) =>
+        ErrorMetadata.Fit(failure, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax);
 }

@@ -97,10 +97,11 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
     private ForwardedReply ReplyTo(IncomingCall call, Exception failure)
     {
         if (failure is NodeException own) failure = Errors.ToRpc(own.Error);
-        if (failure is RpcException { StatusCode: not StatusCode.Cancelled } error)
+        if (failure is RpcException { StatusCode: not StatusCode.Cancelled } whole
+            && ErrorMetadata.Fit(whole, ErrorMetadata.NodeBytesMax) is var error)
             return new ForwardedReply
             {
-                Status = (uint)error.StatusCode, Detail = error.Status.Detail ?? "",
+                Status = (uint)error.StatusCode, Detail = error.Status.Detail,
                 Error = UnsafeByteOperations.UnsafeWrap(error.Trailers.GetValueBytes(Errors.Trailer) ?? []),
             };
         return new ForwardedReply

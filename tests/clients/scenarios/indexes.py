@@ -52,6 +52,18 @@ def a_duplicate_stops_a_build_until_it_is_corrected(stage: Stage) -> None:
 
 
 @scenario()
+def a_duplicate_of_any_permitted_length_is_refused_with_its_value(stage: Stage) -> None:
+    # An entry has at most 2,048 bytes, of which its type, its terminator and the key after the prefix take three.
+    kv, prefix, longest = stage.kv, f"{stage.name}/", 2045
+    kv.create_index(prefix, "digest", [{"pointer": "/digest"}], True)
+    for key, digest in enumerate(["d" * 64, "d" * longest, "é" * (longest // 2), "\x01" * longest]):
+        record = json.dumps({"digest": digest})
+        kv.put(f"{prefix}{key}", record)
+        assert kv.violation_of(f"{prefix}x", record) == ["digest", [digest]]
+    assert error_of(kv.put, f"{prefix}x", json.dumps({"digest": "d" * (longest + 1)})).reason == "NOT_INDEXABLE"
+
+
+@scenario()
 def a_query_in_a_transaction_sees_its_writes_and_no_phantom(stage: Stage) -> None:
     kv, prefix = stage.kv, f"{stage.name}/"
     kv.create_index(prefix, "team", [{"pointer": "/team"}], False)

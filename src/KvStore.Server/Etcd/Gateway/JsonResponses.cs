@@ -4,6 +4,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.Json;
+using KvStore.Node;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Etcd.Gateway;
@@ -33,9 +34,9 @@ internal static class JsonResponses
         return WriteAsync(http, json =>
         {
             json.WriteStartObject();
-            json.WriteString("error", status.Detail);
+            json.WriteString("error", ErrorText.Shorten(status.Detail));
             json.WriteNumber("code", (int)status.StatusCode);
-            json.WriteString("message", status.Detail);
+            json.WriteString("message", ErrorText.Shorten(status.Detail));
             json.WriteEndObject();
         });
     }
@@ -50,7 +51,7 @@ internal static class JsonResponses
             json.WriteNumber("code", (int)status.StatusCode);
             json.WriteNumber("grpc_code", (int)status.StatusCode);
             json.WriteNumber("http_code", HttpStatusOf(status.StatusCode));
-            json.WriteString("message", status.Detail);
+            json.WriteString("message", ErrorText.Shorten(status.Detail));
             json.WriteEndObject();
         }, http.RequestAborted);
     }
