@@ -1,6 +1,7 @@
 using System.Text.Json;
 using KvStore.Cli.Commands;
 using KvStore.Cli.Local;
+using KvStore.Cli.Membership;
 using KvStore.Cli.Output;
 using KvStore.Client;
 

@@ -1,4 +1,5 @@
-using KvStore.Cli.Commands;
+using KvStore.Cli.Membership;
+using KvStore.Cli.Recovery;
 using KvStore.Client;
 
 namespace KvStore.Cli.Tests;

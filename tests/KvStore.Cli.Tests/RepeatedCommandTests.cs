@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
-using KvStore.Cli.Commands;
 using KvStore.Cli.Local;
+using KvStore.Cli.Membership;
+using KvStore.Cli.Recovery;
 using KvStore.Client.Indexes;
 using KvStore.Protocol.V1;
 

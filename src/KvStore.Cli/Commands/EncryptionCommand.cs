@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Cli.Membership;
 using KvStore.Cli.Output;
 using KvStore.Client;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using KvStore.Cli.Membership;
 using KvStore.Cli.Output;
 using KvStore.Client;
 

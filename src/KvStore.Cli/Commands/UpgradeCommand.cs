@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using KvStore.Cli.Membership;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;

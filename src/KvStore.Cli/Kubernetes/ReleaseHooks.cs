@@ -1,4 +1,4 @@
-using KvStore.Cli.Commands;
+using KvStore.Cli.Membership;
 using KvStore.Client;
 using KvStore.Client.Users;
 

@@ -1,4 +1,4 @@
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>
 /// A condition that blocks the operation for which a command is waiting, until an operator resolves it.

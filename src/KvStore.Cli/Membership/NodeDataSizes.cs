@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>Calculates, for each node, the total size of the keys and values in its replicas.</summary>
 internal static class NodeDataSizes

@@ -3,7 +3,7 @@ using KvStore.Cli.Output;
 using KvStore.Client;
 using KvStore.Shared.Versions;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Recovery;
 
 /// <summary>
 /// Selects the node that takes over each group that has lost its quorum, based only on the nodes' status reports.

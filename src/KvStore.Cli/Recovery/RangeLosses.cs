@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Recovery;
 
 /// <summary>Finds the ranges that lose data in a recovery, based only on the reports of the surviving nodes.</summary>
 /// <param name="map">The newest map of any survivor.</param>

@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>
 /// Finds the replicas that are running, know a leader, and have applied everything that their group had committed when

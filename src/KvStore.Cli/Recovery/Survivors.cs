@@ -1,7 +1,8 @@
+using KvStore.Cli.Membership;
 using KvStore.Client;
 using KvStore.Shared.Versions;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Recovery;
 
 /// <summary>The status reports of the nodes that survived a loss of quorum.</summary>
 /// <param name="Map">The newest cluster map that any survivor has. A node that was down may have an older one.</param>

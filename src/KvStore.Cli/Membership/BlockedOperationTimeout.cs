@@ -1,4 +1,4 @@
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>Aborts a waiting command when the same obstacle has lasted too long.</summary>
 /// <param name="command">The command to repeat, without the name of the program.</param>

@@ -1,7 +1,8 @@
 using System.Globalization;
+using KvStore.Cli.Membership;
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Recovery;
 
 /// <summary>
 /// Waits after a recovery until every group has a leader, has reconciled its lock fences and leases, and has resolved

@@ -1,7 +1,7 @@
 using System.Globalization;
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>
 /// Describes a drain: the data left on the node, the estimated completion time and the pending steps.

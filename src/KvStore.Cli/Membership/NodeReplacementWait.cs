@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>Waits until a replacement node has received all replicas of the node that it replaces.</summary>
 internal static class NodeReplacementWait

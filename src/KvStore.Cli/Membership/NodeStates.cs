@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>A node and its status, shown as one row of a listing.</summary>
 /// <param name="Node">The node's entry in the cluster map.</param>

@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>Determines from the cluster map and the node statuses why a membership change cannot finish.</summary>
 internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> states)

@@ -1,6 +1,6 @@
 using KvStore.Client;
 
-namespace KvStore.Cli.Commands;
+namespace KvStore.Cli.Membership;
 
 /// <summary>Waits until a node has been drained or removed. The caller reports the result and the next step.</summary>
 internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter progressLog)
