@@ -4,7 +4,7 @@ namespace KvStore.Client.Tests.Watching;
 public sealed class SilentWatchTests
 {
     [Fact]
-    public async Task An_established_watch_is_not_held_to_the_time_limit_for_establishing_it()
+    public async Task An_established_watch_waits_three_bookmark_intervals_from_its_last_update()
     {
         var (cluster, clock) = (new ModelCluster(), new ManualTimeProvider());
         var (establishing, silence) = (TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(17));
@@ -20,7 +20,7 @@ public sealed class SilentWatchTests
 
         clock.AdvanceTo(establishing);
 
-        await clock.UntilTimerIsSetAsync(establishing + silence);
+        await clock.UntilTimerIsSetAsync(silence);
         Assert.False(cluster.HasUnansweredRequest);
     }
 }

@@ -252,9 +252,12 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
         {
             if (mayMove && !attempt.Outcome.IsCompleted) _ = MoveToBetterReplicaAsync(attempt);
             var limit = SilenceMax(attempt);
+            // The silence began with the last update, not with this wait. A timer counts whole milliseconds.
+            var left = TimeSpan.FromMilliseconds(
+                Math.Max(1, Math.Ceiling((limit - session.Time.GetElapsedTime(attempt.HeardAt)).TotalMilliseconds)));
             try
             {
-                return await attempt.Outcome.WaitAsync(limit, session.Time, cancellationToken).ConfigureAwait(false);
+                return await attempt.Outcome.WaitAsync(left, session.Time, cancellationToken).ConfigureAwait(false);
             }
             catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < SilenceMax(attempt))
             {
