@@ -189,11 +189,15 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     private string[] Candidates(ref int rotation)
     {
-        var all = Current.Nodes.Values.Concat(seeds).Distinct().ToArray();
-        var first = (int)((uint)Interlocked.Increment(ref rotation) % (uint)all.Length);
-        var rotated = all[first..].Concat(all[..first]).Select(connections.To).ToList();
-        foreach (var failing in rotated.Where(each => each.Reachability.IsFailing)) Probe(failing);
-        return [.. rotated.OrderBy(each => each.Reachability.IsFailing).Select(each => each.Address)];
+        var turn = (uint)Interlocked.Increment(ref rotation);
+        var byFailure = Current.Nodes.Values.Concat(seeds).Distinct().Select(connections.To)
+            .ToLookup(each => each.Reachability.IsFailing);
+        foreach (var failing in byFailure[true]) Probe(failing);
+        // In a common rotation, one address would take the turns of all failing addresses before it.
+        return [.. Rotate([.. byFailure[false]]), .. Rotate([.. byFailure[true]])];
+
+        IEnumerable<string> Rotate(NodeConnection[] all) =>
+            all.Select((_, index) => all[(turn + index) % all.Length].Address);
     }
 
     /// <returns>Whether the known leader of any group has changed.</returns>
