@@ -45,7 +45,7 @@ public sealed class KvBackupStore : IDisposable
         BackupLocation.Validate(location);
         _key = options.EncryptionKey?.ToArray();
         _notices = BackupLogMessages.ToNotices(options.Logger ?? NullLogger.Instance);
-        _storage = BackupStorage.At(location, options.S3Settings, _notices.Warn);
+        _storage = options.Storage ?? BackupStorage.At(location, options.S3Settings, _notices.Warn);
     }
 
     /// <summary>

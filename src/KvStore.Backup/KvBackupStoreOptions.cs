@@ -22,4 +22,7 @@ public sealed record KvBackupStoreOptions
     /// variables of the process.
     /// </summary>
     public Func<string, string?> S3Settings { get; init; } = Environment.GetEnvironmentVariable;
+
+    /// <summary>Replaces the location's storage in a simulation.</summary>
+    internal Storage.IBackupStorage? Storage { get; init; }
 }

@@ -1,6 +1,8 @@
 using System.Text;
+using KvStore.Backup;
 using KvStore.Cli.Platform;
 using KvStore.Cli.Streams;
+using KvStore.Client;
 
 namespace KvStore.Cli;
 
@@ -33,6 +35,12 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// working.
     /// </summary>
     public bool ReportsProgress { get; set; }
+
+    /// <summary>Adjusts the options of each client. A simulation uses it to replace the network.</summary>
+    public Action<KvClientOptions>? ConfigureClient { get; init; }
+
+    /// <summary>Adjusts the options of each backup location. A simulation uses it to replace the storage.</summary>
+    public Func<KvBackupStoreOptions, KvBackupStoreOptions> ConfigureBackups { get; init; } = static same => same;
 
     /// <summary>Asks the user for confirmation. Returns false if standard input is not a terminal.</summary>
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)

@@ -236,6 +236,7 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         options.Endpoints.Clear();
         (options.Transport, options.DefaultKeyspace, options.Prefix) = (transport, Keyspace, Prefix);
         (options.Timeout, options.ConnectTimeout) = (Timeout, Connection.ConnectTimeout ?? Timeout);
+        Console.ConfigureClient?.Invoke(options);
         try
         {
             return await call(options);

@@ -164,6 +164,9 @@ public sealed class KvClientOptions
     /// <summary>The clock for deadlines and retry delays.</summary>
     public TimeProvider TimeProvider { get; set; } = Ambient.Time;
 
+    /// <summary>Replaces the network in a simulation.</summary>
+    internal Internal.Transport.ChannelFactory? Channels { get; set; }
+
     /// <summary>Maps a node's URL to the URL that is dialled. Tests use it to make addresses unreachable.</summary>
     internal Func<string, string> DialAddress { get; set; } = static url => url;
 

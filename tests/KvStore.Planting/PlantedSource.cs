@@ -80,7 +80,9 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
     {
         var number = catalogue.Bugs.ToList().FindIndex(bug => bug.Name == change.Owner);
         if (number < 0) return change.Text;
-        return Switch().Replace(change.Text, string.Create(CultureInfo.InvariantCulture, $"{Class}.Has({number})"));
+        return Switch().Replace(change.Text, catalogue.Bugs[number].Workload == "stack"
+            ? $"(global::System.AppContext.GetData(\"{change.Owner}\") is true)"
+            : string.Create(CultureInfo.InvariantCulture, $"{Class}.Has({number})"));
     }
 
     [GeneratedRegex($@"\b{SourceEdit.Switch}\b")]

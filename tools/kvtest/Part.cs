@@ -41,7 +41,7 @@ internal sealed record Part(string Name, PartKind Kind, string[] Command)
         var name = Path.GetFileNameWithoutExtension(path);
         var kind = name switch
         {
-            "simulation" or "planted-bugs" => PartKind.VirtualTimeScript,
+            "simulation" or "stack" or "planted-bugs" => PartKind.VirtualTimeScript,
             "releases" or "http" or "integrations" or "manual" or "packages" or "s3" => PartKind.CompilingScript,
             _ => PartKind.RealTimeScript,
         };

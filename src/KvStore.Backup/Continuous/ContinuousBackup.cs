@@ -45,6 +45,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
             catch (Exception e) when (!isFirst && e is IOException or KvException { IsTransient: true }
                 or KvBackupException { Error: KvBackupError.PermissionDenied })
             {
+                Ambient.Sometimes("a continuous backup retries");
                 notices.Warn($"{e.Message}; trying again");
             }
             if (!wasRestorable && _monitor.RestorableFrom is { } from)

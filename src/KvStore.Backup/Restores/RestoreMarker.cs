@@ -50,6 +50,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
                 throw new KvBackupException(KvBackupError.Failed,
                     $"a different restore into this target is unfinished ({started}). Run that restore again, or "
                     + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
+            Ambient.Sometimes("a restore resumes");
             notices.Inform("resuming an unfinished restore");
             RestoresDefinitions |= creates || KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
             var first = source.Segments.First;

@@ -37,11 +37,11 @@ internal static class BackupCommand
     };
 
     internal static KvBackupStore Open(string location, string? keyFile, CommandContext context,
-        BackupReporter reporter) => new(location, new KvBackupStoreOptions
+        BackupReporter reporter) => new(location, context.Console.ConfigureBackups(new KvBackupStoreOptions
     {
         EncryptionKey = keyFile is null ? null : BackupKeyFile.Read(keyFile), Logger = reporter,
         S3Settings = context.Console.Environment,
-    });
+    }));
 
     internal static TimeSpan? ReadAge(ParseResult parsed, Option<string?> option) =>
         parsed.GetValue(option) is { } text ? Durations.Parse(text, option.Name, KvPruneOptions.KeepForMax) : null;

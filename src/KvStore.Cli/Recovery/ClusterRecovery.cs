@@ -48,6 +48,7 @@ internal static class ClusterRecovery
         var reconciliation = new ReconciliationWait(options.Lost, Ambient.Time);
         if (!plan.TakeOvers.Any())
         {
+            Ambient.Sometimes("a repeated recovery has no group left to take over");
             await reconciliation.RunAsync(client, error, cancellationToken);
             error.WriteLine(options.Lost.Count == 0 ? "kvctl: the cluster has already been recovered"
                 : "kvctl: the cluster has already been recovered without these nodes");

@@ -80,6 +80,7 @@ internal sealed class RetryingCalls(KvClient client)
             failure = _dispatcher.Topology.NoteRefusal(failure);
             if (failure.OutcomeUnknown)
             {
+                Ambient.Sometimes("a unary call loses its answer");
                 outcome = outcomeOfLostAnswer;
                 unknown?.Invoke();
             }

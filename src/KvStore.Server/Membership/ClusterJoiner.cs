@@ -34,6 +34,9 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
 
     private bool _hasWarnedOfPlaintext;
 
+    /// <summary>Opens the channel to a URL. A simulation replaces it.</summary>
+    public Func<string, ChannelBase> Channels { get; init; } = url => NodeChannel.Open(url, tls: tls?.ClientToAny());
+
     /// <summary>Parses a list of endpoints. Returns null if the list is empty or an entry is invalid.</summary>
     /// <param name="join">The comma-separated endpoints.</param>
     /// <param name="mode">An endpoint without a scheme uses HTTPS if this mode requires TLS.</param>
@@ -137,6 +140,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
             {
                 var cause = response.Outcome == AdmissionOutcome.AwaitingOperator
                     ? NodeErrorReason.NodeWiped : NodeErrorReason.Other;
+                Ambient.Sometimes("a wiped node waits for its replacement");
                 node.Membership.AdmissionRefused(new ReadinessFailure(cause, response.Reason));
                 JoinLogMessages.Waits(logger, url, response.Reason);
             }
@@ -161,7 +165,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// </summary>
     private async Task<string> RequestReplacementAsync(string url, CancellationToken cancellationToken)
     {
-        using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
+        var channel = Channels(url);
+        using var closing = channel as IDisposable;
         try
         {
             await new Members.MembersClient(channel).ReplaceNodeAsync(
@@ -203,7 +208,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// </summary>
     private async Task<string?> ClusterAtAsync(string url, CancellationToken cancellationToken)
     {
-        using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
+        var channel = Channels(url);
+        using var closing = channel as IDisposable;
         try
         {
             var status = await new Cluster.ClusterClient(channel).StatusAsync(new StatusRequest(),
@@ -226,7 +232,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     private async Task<AdmissionResponse> RequestAdmissionAsync(
         string url, AddNodeRequest request, CancellationToken cancellationToken)
     {
-        using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
+        var channel = Channels(url);
+        using var closing = channel as IDisposable;
         try
         {
             return AdmissionResponse.Of(await new Members.MembersClient(channel).AddNodeAsync(request,

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Server.Methods;
@@ -18,7 +17,6 @@ internal sealed class LargeResponses(TimeProvider timers) : PipelineStage(StageS
 {
     public const string Header = "kvstore-response-ticket";
 
-    private const int TicketLength = 32;
     private static readonly TimeSpan KeptFor = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, (IMessage Response, TaskCompletionSource Fetched)> _kept = [];
@@ -27,7 +25,7 @@ internal sealed class LargeResponses(TimeProvider timers) : PipelineStage(StageS
     /// <param name="announce">Sends the ticket to the forwarding node.</param>
     public async Task KeepAsync(IMessage response, Action<string> announce, CancellationToken cancellationToken)
     {
-        var ticket = RandomNumberGenerator.GetHexString(TicketLength);
+        var ticket = $"{Ambient.NewId():X16}{Ambient.NewId():X16}";
         var fetched = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _kept[ticket] = (response, fetched);
         announce(ticket);

@@ -108,6 +108,7 @@ internal sealed class Peer(NodeId id, ChannelBase channel, Forwarder forwarder, 
             return await CallAsync(wire, call, headers).ConfigureAwait(false);
         if (FailureOf(reply, call.Context) is { } failure) throw failure;
         if (reply.Ticket.Length == 0) return wire.ResponseMarshaller.Parse(reply.Response);
+        Ambient.Sometimes("a node fetches a large response");
         var fetch = ForwardedHeaders.OptionsOf(call.Context)
             .WithHeaders(new() { { LargeResponses.Header, reply.Ticket } });
         try

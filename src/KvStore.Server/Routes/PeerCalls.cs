@@ -93,6 +93,7 @@ internal sealed class PeerCalls(NodeId peer, Func<bool> isLost, TimeProvider tim
         {
             if (seemsLost && _seemedLost)
             {
+                Ambient.Sometimes("a node abandons a forwarded call");
                 _isAbandoned = true;
                 _call.Dispose();
             }

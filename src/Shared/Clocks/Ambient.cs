@@ -17,13 +17,21 @@ internal static class Ambient
     /// <summary>Predictable, so secrets must use <see cref="RandomNumberGenerator"/> instead.</summary>
     public static readonly Random Random = AppContext.GetData("KvStore.Ambient.Random") as Random ?? Random.Shared;
 
+    private static readonly Action<string>? Reached = AppContext.GetData("KvStore.Ambient.Sometimes") as Action<string>;
+
     /// <summary>The wall clock as a <see cref="DateTime"/>, which is the type of gRPC deadlines.</summary>
     public static DateTime UtcNow => Time.GetUtcNow().UtcDateTime;
 
     public static Task Delay(TimeSpan delay, CancellationToken cancellationToken = default) =>
         Task.Delay(delay, Time, cancellationToken);
 
-    /// <summary>Returns 64 random bits for an id that must be unique among processes, but is not a secret.</summary>
+    /// <summary>
+    /// Marks a branch of retry or recovery that the stack simulation must reach (tests/scripts/stack.sh). Outside a
+    /// simulation, it does nothing. The name must be a literal, because that script searches the sources for it.
+    /// </summary>
+    public static void Sometimes(string name) => Reached?.Invoke(name);
+
+    /// <summary>Returns 64 random bits, which are cryptographically secure outside a simulation.</summary>
     public static ulong NewId()
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];

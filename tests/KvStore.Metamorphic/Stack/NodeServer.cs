@@ -29,7 +29,7 @@ internal sealed class NodeServer : IApiTransport, IDisposable
     private readonly ClientApi _api;
 
     /// <param name="channels">Returns the channel on which calls are forwarded to another node.</param>
-    public NodeServer(KvNode node, ITimeSource clock, VirtualTime time, Func<NodeId, ChannelBase>? channels = null)
+    public NodeServer(KvNode node, ITimeSource clock, TimeProvider time, Func<NodeId, ChannelBase>? channels = null)
     {
         var (options, ranges) = (new KvStoreServerOptions(), new RangeResolver(node));
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time, Channels = channels };
@@ -65,6 +65,10 @@ internal sealed class NodeServer : IApiTransport, IDisposable
             call.Responses is null ? null : new EncodingWriter<TResponse>(call.Responses, responses)));
         return response is null ? null : responses.Encode(response);
     });
+
+    /// <summary>Passes a call through the whole request pipeline.</summary>
+    public Task<byte[]?> ServeAsync(ApiCall<byte[], byte[]> call) =>
+        _handlers.Find<byte[], byte[]>(call.Context.Method)(call);
 
     /// <summary>Cancels all calls.</summary>
     public void Dispose()

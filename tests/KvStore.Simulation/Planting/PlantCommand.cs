@@ -10,11 +10,11 @@ internal static class PlantCommand
     private static readonly TimeSpan LimitDefault = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The planted bugs that the simulator must find. The rest need the metamorphic test or a fault run on real
-    /// processes.
+    /// The planted bugs that the simulator must find. The rest need the metamorphic test, the stack simulation or
+    /// a fault run on real processes.
     /// </summary>
     public static IReadOnlyList<PlantedBug> Simulated =>
-        [.. Plants.All.Where(bug => !bug.IsMetamorphic && !bug.NeedsProcesses)];
+        [.. Plants.All.Where(bug => !bug.IsMetamorphic && !bug.IsInStack && !bug.NeedsProcesses)];
 
     public static SimulationVerdict Search(IReadOnlyList<PlantedBug> bugs, TimeSpan? limit, string? world,
         TextWriter output)

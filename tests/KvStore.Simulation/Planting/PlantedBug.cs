@@ -12,6 +12,9 @@ public sealed record PlantedBug(int Number, string Name, int Row, string? Worklo
     /// <summary>Whether the metamorphic test finds this bug. The simulator then does not look for it.</summary>
     public bool IsMetamorphic => Workload == "metamorphic";
 
+    /// <summary>Whether the stack simulation finds this bug. The simulator then does not look for it.</summary>
+    public bool IsInStack => Workload == "stack";
+
     /// <summary>Whether only a fault run on real processes can reveal the bug (jepsen/suite.txt).</summary>
     public bool NeedsProcesses => Workload == "processes";
 }

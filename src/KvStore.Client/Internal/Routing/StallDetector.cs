@@ -62,6 +62,7 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
         {
             await Task.WhenAny(response, CheckAsync()).ConfigureAwait(false);
             if (response.IsCompleted || !connection.Reachability.IsStalled) continue;
+            Ambient.Sometimes("a call leaves a frozen node");
             call.Dispose();
             await CompletesAsync(response, Interval).ConfigureAwait(false);
             throw new RpcException(new Status(StatusCode.Unavailable, "the node has stopped responding"));

@@ -139,6 +139,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     public Failure NoteRefusal(Failure failure)
     {
         if (failure is not { Reason: KvErrorReason.Standby, Code: ErrorCode.FailedPrecondition }) return failure;
+        Ambient.Sometimes("a closed site refuses a client");
         _wasRefused = true;
         _ = RefreshAsync();
         return MayListOtherSite ? failure with { Code = ErrorCode.Unavailable } : failure;

@@ -235,6 +235,7 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
                 if (outcome.Failure?.Code is ErrorCode.Unavailable or ErrorCode.DeadlineExceeded)
                     _failedNode = attempt.Place.Node;
                 if (outcome.Successor is null) return outcome;
+                Ambient.Sometimes("a watch moves to a better replica");
                 attempt = attempt.Close()!;
             }
         }

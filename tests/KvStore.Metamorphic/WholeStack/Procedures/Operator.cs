@@ -1,0 +1,96 @@
+using System.CommandLine;
+using KvStore.Cli;
+using KvStore.Cli.Tests.SimulatedBackups;
+using KvStore.Metamorphic.WholeStack.World;
+
+namespace KvStore.Metamorphic.WholeStack.Procedures;
+
+/// <summary>Runs the real kvctl, kills it at seeded calls, and repeats it as its manual advises.</summary>
+internal sealed class Operator(StackWorld world)
+{
+    private const int KillsMax = 10;
+
+    private readonly Dictionary<string, MemoryStorage> _locations = [];
+
+    /// <summary>
+    /// Repeats a command until it succeeds. It may fail only if it began during faults, or within the bound of a call
+    /// after them.
+    /// </summary>
+    /// <param name="hasFinished">The error with which the command refuses to repeat a run that had finished.</param>
+    public async Task RepeatAsync(Site site, string command, string? hasFinished = null)
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            var mustSucceed = world.Sites.All(each => each.IsSettled);
+            var calls = attempt < KillsMax ? world.Random.Next(4 + (6 * attempt)) : -1;
+            var (exitCode, errors) = await RunAsync(site, command, calls);
+            if (exitCode == 0 || (hasFinished is not null && errors.Contains(hasFinished, StringComparison.Ordinal)))
+                return;
+            if (exitCode is not null && mustSucceed && world.Sites.All(each => each.IsCalm))
+                throw new ViolationException($"kvctl {command} has failed without any fault: {errors}");
+            await world.PassUpToAsync(1);
+        }
+    }
+
+    /// <summary>Keeps a command running, as a supervisor does. Returns the action that stops it.</summary>
+    public Action Supervise(Site site, string command)
+    {
+        var stop = new TaskCompletionSource();
+        world.Application.Run(async () =>
+        {
+            while (!stop.Task.IsCompleted)
+            {
+                var calls = world.Primary.IsCalm ? -1 : world.Random.Next(16 << world.Random.Next(6));
+                await RunAsync(site, command, calls, stop.Task);
+                await world.PassUpToAsync(1);
+            }
+        });
+        return stop.SetResult;
+    }
+
+    /// <summary>Runs a program in a process of its own. Returns false if the process was killed.</summary>
+    /// <param name="calls">The number of calls after which the process is killed, or -1.</param>
+    public async Task<bool> RunProcessAsync(string name, int calls, Func<SimulatedProcess, Task> main,
+        Task? stop = null)
+    {
+        var (process, killed) = (new SimulatedProcess(world, name), new TaskCompletionSource());
+        process.Calling = () =>
+        {
+            if (calls-- == 0) world.Clock.After(TimeSpan.FromMicroseconds(world.Random.Next(3000)), killed.SetResult);
+        };
+        var running = Task.CompletedTask;
+        process.Run(() => running = main(process));
+        await Task.WhenAny(running, killed.Task, stop ?? killed.Task);
+        process.Kill();
+        if (running.IsCompleted) await running;
+        return running.IsCompleted;
+    }
+
+    /// <summary>Returns no exit code if kvctl was killed.</summary>
+    private async Task<(int? ExitCode, string Errors)> RunAsync(Site site, string command, int calls, Task? stop = null)
+    {
+        var (errors, exitCode) = (new StringWriter(), default(int?));
+        var location = command.Split(' ').FirstOrDefault(word => word.StartsWith("backups-", StringComparison.Ordinal));
+        world.Log(() => $"kvctl {command} starts");
+        await RunProcessAsync($"kvctl {command}", calls, async process =>
+        {
+            using var console = new CliConsole(Stream.Null, errors, input: null, static _ => null)
+            {
+                ConfigureClient = options => world.Attach(options, process),
+                ConfigureBackups = options => options with { Storage = StorageAt(location!) },
+            };
+            // Kvctl.RunAsync would also take over the signals of this process.
+            var invocation = new InvocationConfiguration
+            {
+                ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false, Error = errors,
+            };
+            exitCode = await Kvctl.Parse(Kvctl.Build(console), [.. command.Split(' '), "--endpoints", site.Endpoints()])
+                .InvokeAsync(invocation);
+        }, stop);
+        world.Log(() => $"kvctl {command} {(exitCode is null ? "is killed" : $"exits with {exitCode}")}: {errors}");
+        return (exitCode, errors.ToString().Trim());
+    }
+
+    private MemoryStorage StorageAt(string location) => _locations.GetValueOrDefault(location)
+        ?? (_locations[location] = new MemoryStorage(new KvctlLife(), world.Application));
+}

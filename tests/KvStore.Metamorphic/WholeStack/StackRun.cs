@@ -1,0 +1,138 @@
+using KvStore.Client;
+using KvStore.Metamorphic.WholeStack.Procedures;
+using KvStore.Metamorphic.WholeStack.Workloads;
+using KvStore.Metamorphic.WholeStack.World;
+using KvStore.Simulation;
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic.WholeStack;
+
+/// <summary>
+/// Runs one seed. Clients and an operator work through brief faults and then one lasting fault. After that, the
+/// workloads check their histories, and the operator finishes.
+/// </summary>
+internal sealed class StackRun
+{
+    private const int Clients = 3;
+    private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(4);
+
+    /// <summary>Consecutive seeds take these procedures in turn.</summary>
+    private static readonly (string Name, Func<StackWorld, Procedure> Create)[] Procedures =
+    [
+        ("none", world => new Procedure(world)), ("upgrade", world => new Upgrade(world)),
+        ("drain", world => new Drain(world)), ("add", world => new Addition(world)),
+        ("replace", world => new Replacement(world)), ("recover", world => new Recovery(world)),
+        ("restore", world => new Restore(world)), ("promote", world => new Standby(world, switchesOver: false)),
+        ("switchover", world => new Standby(world, switchesOver: true)), ("none", world => new Procedure(world)),
+    ];
+
+    private readonly StackWorld _world;
+    private readonly Procedure _procedure;
+    private readonly List<Workload> _workloads;
+    private readonly string _procedureName;
+    private string _phase = "the start";
+    private bool _isOver;
+
+    public StackRun(ulong seed, TextWriter? trace)
+    {
+        (_procedureName, var create) = Procedures[seed % (ulong)Procedures.Length];
+        var world = _world = new StackWorld(seed, new SimulationOptions
+        {
+            Trace = trace, Upgrades = _procedureName == "upgrade", HasSpareNodes = _procedureName == "drain",
+        });
+        _procedure = create(world);
+        List<Workload> all =
+        [
+            new Registers(world), new Counters(world), new Bank(world), new Watches(world), new Leases(world),
+            new Locks(world), new Queues(world), new Indexes(world), new RangeMoves(world), new Keyspaces(world),
+            new NewClients(world),
+        ];
+        if (_procedureName == "switchover") all.RemoveAll(workload => !workload.SurvivesSwitchover);
+        var random = VirtualRandom.Stream(seed, "workloads");
+        _workloads = [.. all.OrderBy(_ => random.Next()).Take(2 + random.Next(4))];
+    }
+
+    public TimeSpan Simulated => _world.Now;
+
+    public override string ToString() => $"{_procedureName}, "
+        + $"{string.Join('+', _workloads.Select(workload => workload.GetType().Name))}, "
+        + $"{Simulated.TotalSeconds:F1} s, trace {_world.TraceHash:x16}";
+
+    /// <summary>Returns the first violation, or null.</summary>
+    public async Task<string?> RunAsync()
+    {
+        _world.Clock.After(RunMax, () => _world.Findings.Report(ProgressCheck.Name, $"{_phase} does not finish"));
+        try
+        {
+            await _world.DriveAsync(RunPhasesAsync());
+            return _world.FirstFinding is { } finding ? $"{finding.Check}: {finding.Message}" : null;
+        }
+        catch (Exception e)
+        {
+            return $"{_phase}: {(e is ViolationException ? e.Message : e.ToString())}";
+        }
+    }
+
+    private async Task RunPhasesAsync()
+    {
+        var site = _world.Primary;
+        await site.StartAsync();
+        await SpreadZonesAsync();
+        await _procedure.PrepareAsync();
+        List<Caller> callers = [.. Enumerable.Range(1, Clients).Select(NewCaller)];
+        foreach (var caller in callers)
+        {
+            await caller.Client.Cluster.MapAsync();
+            foreach (var workload in _workloads) await workload.PrepareAsync(caller);
+        }
+
+        _phase = "the healing";
+        var load = Task.WhenAll(callers.SelectMany(caller => _workloads.Select(each => RepeatAsync(each, caller))));
+        var lasting = _workloads.Any(each => each is Watches) ? ProgressCheck.WatchBound : ProgressCheck.CallBound;
+        var faults = site.DisturbAsync(briefSeconds: 10, _procedure.Serving == site ? lasting.TotalSeconds + 4 : 0);
+        await _world.PassUpToAsync(6);
+        var procedure = _procedure.DuringFaultsAsync();
+        await faults;
+        _phase = $"the procedure {_procedureName}";
+        await procedure;
+        await _world.PassAsync(1);
+
+        (_phase, _isOver) = ("the last step of the workloads", true);
+        await load;
+        _phase = "the final check of the workloads";
+        await using (var client = _world.Connect(_procedure.Serving))
+            foreach (var workload in _workloads) await workload.FinishAsync(client);
+        foreach (var caller in callers) await caller.Client.DisposeAsync();
+        _phase = $"the end of the procedure {_procedureName}";
+        await _procedure.AfterwardsAsync();
+    }
+
+    private async Task SpreadZonesAsync()
+    {
+        await using var client = _world.Connect(_world.Primary);
+        var core = _world.Primary.Core;
+        foreach (var zone in Workload.Zones[1..])
+            await client.Cluster.SplitRangeAsync(zone,
+                new() { TargetGroup = 1 + (core.RangeOf(zone)!.Group.Value % (ulong)core.Shape.DataGroups) });
+    }
+
+    private Caller NewCaller(int number)
+    {
+        var isBehindProxy = _world.Random.Chance(25);
+        var options = new KvClientOptions { Transport = _world.Random.Chance(30) ? KvTransport.Unary : default };
+        var sites = new[] { _world.Primary, _procedure.Serving }.Distinct();
+        var client = KvClient.Create(sites.Select(site => site.Endpoints(isBehindProxy)),
+            _world.Attach(options, _world.Application, isBehindProxy));
+        return new Caller(_world, client, $"client {number} ({options.Transport}{(isBehindProxy ? ", proxy" : "")})",
+            isBehindProxy ? ProgressCheck.ProxyBound : ProgressCheck.CallBound);
+    }
+
+    private async Task RepeatAsync(Workload workload, Caller caller)
+    {
+        while (!_isOver)
+        {
+            await _world.PassUpToAsync(_world.Primary.RareAnswers.AreEnabled ? 0.3 : 1);
+            await workload.StepAsync(caller);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using KvStore.Client;
+using KvStore.Client.Locks;
+using KvStore.Metamorphic.WholeStack.World;
+using KvStore.Simulation.Checks;
+
+namespace KvStore.Metamorphic.WholeStack.Workloads;
+
+/// <summary>Clients update keys of other groups under a lock. No fenced update may overwrite another.</summary>
+internal sealed class Locks(StackWorld world) : Workload(world)
+{
+    private static readonly KvLockOptions Options =
+        new() { TimeToLive = TimeSpan.FromSeconds(2), Wait = TimeSpan.FromSeconds(1) };
+
+    private readonly LockCheck _check = new("guard", world.Findings);
+
+    public override async Task StepAsync(Caller caller)
+    {
+        var (client, key, before) = (caller.Client, AnyKey("guarded"), _check.Newest);
+        if (await caller.TryAsync("acquire", () => client.Locks.TryAcquireAsync(_check.Lock, Options), IsLost)
+            is not { Value: { } held })
+            return;
+        _check.Acquired(before, held.FencingToken);
+        if (await caller.TryAsync($"get {key}", () => client.GetAsync(key).AsTask()) is { IsDone: true } read)
+        {
+            await World.PassUpToAsync(0.3);
+            var (value, newest) = ($"{NumberOf(read.Value) + 1}", _check.Newest);
+            var put = await caller.TryAsync($"fenced put {key}",
+                () => client.PutAsync(key, value, new() { Fence = held.Fence }).AsTask(), IsLost);
+            if (put.IsDone) _check.Accepted(key, held.FencingToken, newest, new(put.Value.Revision), value);
+        }
+        await caller.DoAsync("release", () => held.DisposeAsync().AsTask());
+    }
+
+    public override async Task FinishAsync(KvClient client)
+    {
+        await using var held =
+            await client.Locks.TryAcquireAsync(_check.Lock, Options with { Wait = ProgressCheck.CallBound });
+        Require(held is not null, () => "the lock is still held after all clients have released it");
+        _check.Finish();
+    }
+
+    public static bool IsLost(KvException error) => error is KvFencedException or KvLeaseNotFoundException;
+}

@@ -1,0 +1,65 @@
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Metamorphic.WholeStack.World;
+
+/// <summary>
+/// Checks progress during faults. Once all groups have had a reachable quorum for the length of a bound, no call may
+/// fail, and none may have been waiting for that long.
+/// </summary>
+internal sealed class ProgressCheck(StackWorld world, Site site)
+{
+    public const string Name = "progress";
+
+    /// <summary>The bound of every call, of a new client's connection, and of a lease's overdue expiry.</summary>
+    public static readonly TimeSpan CallBound = TimeSpan.FromSeconds(8);
+
+    /// <summary>The bound of a watch event. A watch leaves a frozen node after missing three bookmarks.</summary>
+    public static readonly TimeSpan WatchBound = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// A known exception for a client that cannot reach the advertised addresses. Each request of a recipe may first
+    /// lose two seconds at an isolated node, so a call may succeed this late. It still must not fail.
+    /// </summary>
+    public static readonly TimeSpan ProxyBound = TimeSpan.FromSeconds(20);
+
+    /// <summary>The lasting faults under which the product is known to miss the bounds despite a quorum.</summary>
+    public static readonly IReadOnlyDictionary<string, string> KnownExceptions = new Dictionary<string, string>
+    {
+        ["cut-between-leaders"] = "Calls between groups and forwarded calls are not relayed around a cut link.",
+        ["bridge"] = "It cuts single links, too.",
+    };
+
+    private TimeSpan? _since;
+
+    /// <summary>Whether faults change too quickly for any bound to apply, or are a known exception.</summary>
+    public bool IsSuspended { get; set; }
+
+    /// <summary>Whether the cluster is being closed, so that it owes its clients nothing any more.</summary>
+    public bool IsOver { get; set; }
+
+    /// <summary>Starts all bounds again, because a fault has begun or ended.</summary>
+    public void Restart() => _since = null;
+
+    public void Update() => _since = IsSuspended || !HasQuorums() ? null : _since ?? world.Now;
+
+    /// <param name="began">Null if the call has failed.</param>
+    public void Check(string what, TimeSpan? began, TimeSpan bound)
+    {
+        if (!IsOver && world.Now - _since > bound && !(world.Now - began <= bound))
+            world.Findings.Report(Name, $"{what}, although all groups have had a quorum for "
+                + $"{(world.Now - _since)!.Value.TotalSeconds:F1} s; the bound is {bound.TotalSeconds} s");
+    }
+
+    private bool HasQuorums()
+    {
+        var running = site.Cluster.Nodes.Where(node => node.MayRun && !node.Node.Membership.AwaitsAdmission).ToList();
+        bool IsInMajority(VirtualNode node) =>
+            2 * running.Count(other => site.AreConnected(node, other)) > site.Cluster.Nodes.Count;
+        var reachable = running.Where(IsInMajority).Select(node => node.Id).ToList();
+        return site.Core.NewestMap() is { } map && map.Groups.All(group =>
+            group.Replicas.Where(replica => replica.Kind == ReplicaKind.Voter)
+                .Sum(voter => reachable.Contains(voter.Node)
+                    && voter.Id.Value > map.Find(voter.Node)?.LostReplica.Value ? 1 : -1) > 0);
+    }
+}

@@ -1,0 +1,42 @@
+using KvStore.Node;
+using KvStore.Server.Methods;
+using KvStore.Simulation.Clients;
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic.WholeStack.World;
+
+/// <summary>
+/// Makes rare but legal answers frequent: a refusal, an unknown outcome after a success, the outdated map of a lagging
+/// node, a slow message and a broken connection. Each seed enables some of them.
+/// </summary>
+internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, VirtualRandom random)
+{
+    private const string GetMap = "/kvstore.v1.Cluster/GetMap";
+    private static readonly TimeSpan MapAgeMax = TimeSpan.FromSeconds(2);
+
+    private readonly int _refused = Rate(random), _unknown = Rate(random), _lost = Rate(random) / 4,
+        _slow = Rate(random);
+    private readonly int _laggingNode = 1 + random.Next(4);
+    private (byte[]? Response, TimeSpan At) _oldMap;
+
+    public bool AreEnabled { get; set; }
+
+    public bool LosesMessage() => Occurs(_lost + weather.LostOfThousand);
+
+    public TimeSpan Delay() => Occurs(_slow) ? TimeSpan.FromMilliseconds(random.Next(1500)) : TimeSpan.Zero;
+
+    public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, Func<Task<byte[]?>> serve)
+    {
+        if (Occurs(_refused)) throw new NodeException(NodeErrorCode.Unavailable, "an injected refusal");
+        var response = await serve();
+        if (method.MayWrite && Occurs(_unknown))
+            throw new NodeException(new(NodeErrorCode.Unavailable, "an injected loss") { OutcomeUnknown = true });
+        if (!AreEnabled || method.FullName != GetMap || (int)node.Id.Value != _laggingNode) return response;
+        if (_oldMap.Response is null || world.Now - _oldMap.At > MapAgeMax) _oldMap = (response, world.Now);
+        return _oldMap.Response;
+    }
+
+    private static int Rate(VirtualRandom random) => random.Pick([0, 0, 10, 50]);
+
+    private bool Occurs(int ofThousand) => AreEnabled && random.ChanceIn(ofThousand);
+}
