@@ -4,3 +4,4 @@
 set -euo pipefail
 "$(dirname "$0")/../../tools/simulate" --plants pinned
 "$(dirname "$0")/../../tools/simulate" metamorphic --plants all
+"$(dirname "$0")/../../tools/simulate" stack --plants all --from 10 --runs 100
