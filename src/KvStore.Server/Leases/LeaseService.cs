@@ -129,11 +129,11 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         Task<LeaseView?> FindAsync() => node.Leases.FindAsync(group, new LeaseId(request.Lease),
             needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken, writable);
         var lease = await FindAsync().ConfigureAwait(false);
-        while (request.Group == 0 && lease is { IsAboutToEnd: true })
+        if (request.Group == 0 && lease is { IsAboutToEnd: true })
         {
-            // This command revokes nothing. It writes the time to the log, and returns when the lease is not closing.
-            var wait = new RevokeLease { Lease = request.Lease, KeyspaceId = lease.Keyspace.Value, Continues = true };
-            await CallAsync(group, new GroupCommand { RevokeLease = wait }, context).ConfigureAwait(false);
+            // Only the time in the log ends a lease. The query does not wait for other groups to close a shared lease,
+            // because a backup would then fail while one of them is down.
+            await CallAsync(group, new GroupCommand { AdvanceLeases = new() }, context).ConfigureAwait(false);
             lease = await FindAsync().ConfigureAwait(false);
         }
         if (lease is null || !MatchesKeyspace(lease, request) || (request.Group == 0 && lease.HasEnded))
@@ -142,7 +142,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var answer = new LeaseTimeToLiveResponse
         {
             Lease = request.Lease, TtlMs = (ulong)lease.TimeToLive.TotalMilliseconds,
-            RemainingMs = (ulong)lease.Remaining.TotalMilliseconds, Granter = lease.Granter,
+            // A client could take 0 as proof that the lease has ended.
+            RemainingMs = lease.IsAboutToEnd ? 1 : (ulong)lease.Remaining.TotalMilliseconds, Granter = lease.Granter,
             KeysWritable = lease.IsCovered,
         };
         if (!request.Keys) return answer;

@@ -3,7 +3,9 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Leases;
+using KvStore.Node.Calls;
 using KvStore.Protocol.V1;
+using Log = KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -97,6 +99,30 @@ public sealed class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAs
                 await Assert.ThrowsAsync<KvLeaseNotFoundException>(
                     async () => await Client.PutAsync($"{key}-revoked", "v", options));
             }));
+        }
+    }
+
+    /// <summary>Backups and the console query every listed lease, even while a group is down.</summary>
+    [Fact]
+    public async Task A_lease_that_waits_for_an_unreachable_group_answers_a_query_as_not_yet_ended()
+    {
+        const ulong Unreachable = 99;
+        var lease = (await Client.Leases.GrantUnattendedAsync(TimeToLive)).Value;
+        await ApplyAsync(new() { RegisterLeaseUser = new() { Lease = lease, Group = Unreachable } });
+        await ApplyAsync(new() { Reconcile = new() { RegisterLeases = new() { Closing = { lease } } } });
+
+        using var channel = GrpcChannel.ForAddress(node.Endpoint);
+        Assert.Equal(1UL, (await new Lease.LeaseClient(channel).TimeToLiveAsync(new() { Lease = lease })).RemainingMs);
+
+        await ApplyAsync(new() { ConfirmClosedLeases = new() { Leases = { lease }, Group = Unreachable } });
+        await Assert.ThrowsAsync<KvLeaseNotFoundException>(() => Client.Leases.TimeToLiveAsync(new KvLeaseId(lease)));
+
+        async Task ApplyAsync(Log.GroupCommand command)
+        {
+            var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            node.Server.Node!.Writes.Propose(new(lease >> 43), command, new(long.MaxValue), CallRetry.UntilAnswered,
+                (_, _, error) => done.SetResult(error?.Message));
+            Assert.Null(await done.Task);
         }
     }
 
