@@ -97,9 +97,9 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
                 Reason = (NodeErrorReason?)refusal.Update?.Failure ?? ReasonOf(refusal.Cause),
                 CurrentValue = refusal.Update?.CurrentValue,
                 NeedsSmallerRequest = refusal.Cause == RefusalCode.TooManyIndexChanges,
-                Index = ReasonOf(refusal.Cause) is NodeErrorReason.UniqueViolation or NodeErrorReason.NotIndexable
-                    || refusal.Cause is RefusalCode.UniqueIndexNotBuilt or RefusalCode.UniqueIndexFailed
-                    ? (string)refusal.Find(refusal.Cause)!.Arguments[0].Value : null,
+                Index = (ReasonOf(refusal.Cause) is NodeErrorReason.UniqueViolation or NodeErrorReason.NotIndexable
+                    || refusal.Cause is RefusalCode.UniqueIndexNotBuilt or RefusalCode.UniqueIndexFailed)
+                    && refusal.Find(refusal.Cause) is { Arguments: [{ Value: string index }, ..] } ? index : null,
                 IndexValues = refusal.Find(RefusalCode.UniqueViolation) is { Arguments: [_, { Value: byte[] entry }] }
                     ? StateMachine.Indexes.IndexValues.Describe(entry) : null,
             }

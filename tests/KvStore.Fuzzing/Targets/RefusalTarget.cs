@@ -1,5 +1,7 @@
 using System.Text;
 using System.Text.Json;
+using KvStore.Node;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -21,6 +23,7 @@ internal sealed class RefusalTarget : FuzzTarget
         new(RefusalCode.FlawedRecord, "index", "key"u8, 3, 17),
         new(RefusalCode.FieldHasWrongType, "index", "key"u8, "/a", "time[]"),
         new(RefusalCode.DuplicateKey, "\0"u8),
+        new(RefusalCode.UniqueViolation),
         Violation([.. Encode(IndexFieldType.Integer, "-1"), .. Encode(IndexFieldType.Number, "0.5"),
             .. Encode(IndexFieldType.Boolean, "true"), .. Encode(IndexFieldType.Text, "\"é\"")]),
         new(RefusalCode.NothingChanged, new Refusal(RefusalCode.Text, "key 'a' is written twice in one branch")),
@@ -38,6 +41,9 @@ internal sealed class RefusalTarget : FuzzTarget
 
         var refusal = RefusalEncoding.Decode(input);
         Assert.Equal(Meaning(refusal), Meaning(RefusalEncoding.Decode(Store(refusal))));
+        var result = new CommandResult(CommandStatus.FailedPrecondition, default) { Response = input };
+        Assert.Equal(NodeErrorCode.FailedPrecondition,
+            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "").Code);
         return refusal.Code != RefusalCode.Text;
     }
 
