@@ -34,6 +34,25 @@ internal static class ErrorMetadata
         static error => error.Index = "",
     ];
 
+    /// <summary>
+    /// Returns the status and trailers for a handler's exception, or null if the call was cancelled or closed. An error
+    /// that cannot be formatted becomes an internal error, so that the caller always gets an answer.
+    /// </summary>
+    public static RpcException? Of(Exception failure, RequestContext context, int bytesMax)
+    {
+        var error = context.Confine(failure) ?? (failure as NodeException)?.Error;
+        try
+        {
+            var whole = error is null ? failure as RpcException : Errors.ToRpc(error);
+            return whole is null ? null : Fit(whole, bytesMax);
+        }
+        catch (Exception e)
+        {
+            var outcomeUnknown = error?.OutcomeUnknown ?? context.Method.MayWrite;
+            return Errors.ToRpc(context.Report(NodeError.Unexpected(e, outcomeUnknown)));
+        }
+    }
+
     /// <summary>Returns the same exception if it fits.</summary>
     public static RpcException Fit(RpcException failure, int bytesMax)
     {

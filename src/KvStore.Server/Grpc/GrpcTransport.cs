@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Node;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -45,16 +44,12 @@ internal sealed class GrpcTransport : IApiTransport
         {
             return (await handler(call).ConfigureAwait(false))!;
         }
-        catch (Exception e) when ((call.Context.Confine(e) ?? (e as NodeException)?.Error) is { } error)
+        catch (Exception e) when (ErrorOf(e, call.Context) is { } error && error != e)
         {
-            throw Fit(Errors.ToRpc(error), call.Context);
-        }
-        catch (RpcException e) when (Fit(e, call.Context) is var fitted && fitted != e)
-        {
-            throw fitted;
+            throw error;
         }
     }
 
-    private static RpcException Fit(RpcException failure, RequestContext context) =>
-        ErrorMetadata.Fit(failure, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax);
+    private static RpcException? ErrorOf(Exception failure, RequestContext context) => ErrorMetadata.Of(
+        failure, context, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax);
 }

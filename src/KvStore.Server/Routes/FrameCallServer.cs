@@ -78,7 +78,7 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         }
         catch (Exception e)
         {
-            call.Reply(ReplyTo(call, context.Confine(e) is { } error ? new NodeException(error) : e));
+            call.Reply(ReplyTo(call, ErrorMetadata.Of(e, context, ErrorMetadata.NodeBytesMax)));
         }
         finally
         {
@@ -94,11 +94,9 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
         call.EndFetch();
     }
 
-    private ForwardedReply ReplyTo(IncomingCall call, Exception failure)
+    private ForwardedReply ReplyTo(IncomingCall call, RpcException? error)
     {
-        if (failure is NodeException own) failure = Errors.ToRpc(own.Error);
-        if (failure is RpcException { StatusCode: not StatusCode.Cancelled } whole
-            && ErrorMetadata.Fit(whole, ErrorMetadata.NodeBytesMax) is var error)
+        if (error is { StatusCode: not StatusCode.Cancelled })
             return new ForwardedReply
             {
                 Status = (uint)error.StatusCode, Detail = error.Status.Detail,

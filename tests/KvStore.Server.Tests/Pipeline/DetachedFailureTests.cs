@@ -8,6 +8,7 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Access;
+using KvStore.Server.Grpc;
 using KvStore.Server.Leases;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -94,6 +95,15 @@ public sealed class DetachedFailureTests(ReportingNode node) : IClassFixture<Rep
         var error = NodeError.Stopping with { Range = new(default, 1, default, default, key.Memory, default) };
         var results = await AnswerAsync(output => output.Refuse([1], error));
         node.AssertInternal(results.Single().Error, outcomeUnknown: false);
+    }
+
+    [Fact]
+    public void An_error_of_a_call_that_cannot_be_formatted_is_replaced()
+    {
+        using var key = new UnreadableKey();
+        var error = NodeError.Stopping with { Range = new(default, 1, default, default, key.Memory, default) };
+        var sent = ErrorMetadata.Of(new NodeException(error), node.NewContext(), ErrorMetadata.ClientBytesMax)!;
+        node.AssertInternal(Errors.Of(sent), outcomeUnknown: false);
     }
 
     [Fact]
