@@ -18,7 +18,8 @@ public sealed class KvUniqueViolationException(string message, string? index, IR
 
     /// <summary>
     /// The values of the fields that the two records share. The cluster reports them as JSON values, so times and
-    /// GUIDs are strings. After a failed build, only the message has them.
+    /// GUIDs are strings. After a failed build, only the message has them. With <see cref="KvTransport.Unary"/>, the
+    /// list is also empty if the values exceed about 2 KiB.
     /// </summary>
     public IReadOnlyList<KvKeyPart> Values { get; } = values;
 }

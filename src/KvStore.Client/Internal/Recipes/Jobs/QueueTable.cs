@@ -184,6 +184,11 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             {
                 return await transaction.CommitAsync(write, cancellationToken).ConfigureAwait(false);
             }
+            catch (KvNotColocatedException e) when (e.OutcomeUnknown)
+            {
+                // A lost attempt may have been applied before its prefix was spread, so a new commit could apply twice.
+                throw new KvUnavailableException(e.Message, KvOutcome.Unknown, e);
+            }
             catch (KvNotColocatedException)
             {
                 // Refresh the cluster map before giving up, because the cluster may have been upgraded since the client
