@@ -8,8 +8,7 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// <summary>Clients update keys of other groups under a lock. No fenced update may overwrite another.</summary>
 internal sealed class Locks(StackWorld world) : Workload(world)
 {
-    private static readonly KvLockOptions Options =
-        new() { TimeToLive = TimeSpan.FromSeconds(2), Wait = TimeSpan.FromSeconds(1) };
+    private static readonly KvLockOptions Options = new() { TimeToLive = TimeSpan.FromSeconds(2) };
 
     private readonly LockCheck _check = new("guard", world.Findings);
 
@@ -33,9 +32,9 @@ internal sealed class Locks(StackWorld world) : Workload(world)
 
     public override async Task FinishAsync(KvClient client)
     {
+        // This times out unless the lock becomes free again.
         await using var held =
-            await client.Locks.TryAcquireAsync(_check.Lock, Options with { Wait = ProgressCheck.CallBound });
-        Require(held is not null, () => "the lock is still held after all clients have released it");
+            await client.Locks.AcquireAsync(_check.Lock, Options with { Wait = ProgressCheck.CallBound });
         _check.Finish();
     }
 
