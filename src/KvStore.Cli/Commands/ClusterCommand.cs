@@ -42,6 +42,9 @@ internal static class ClusterCommand
                 states.Select(s => s.Row)));
         if (StandbyStatus.Explain(map.Role) is { } role) context.Console.Error.WriteLine($"kvctl: {role}");
         EncryptionCommand.WarnOfMissingKeys(states, context.Console.Error);
+        foreach (var state in states)
+            foreach (var warning in state.Status?.Warnings ?? [])
+                context.Console.Error.WriteLine($"kvctl: node {state.Node.Id}: {warning}");
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
                 + (recovery.LostNodes.Count == 0 ? "of a lost group"
