@@ -71,11 +71,12 @@ public sealed class DetachedFailureTests(ReportingNode node) : IClassFixture<Rep
     }
 
     [Fact]
-    public void A_refusal_that_cannot_be_formatted_becomes_an_error_without_effect()
+    public void A_refusal_that_lacks_its_arguments_keeps_its_status()
     {
         var withoutArguments = RefusalEncoding.Encode(new(RefusalCode.UniqueViolation), uint.MaxValue);
         var result = new CommandResult(CommandStatus.FailedPrecondition, default) { Response = withoutArguments };
-        node.AssertInternal(node.NewContext().Report(Keys.CommandResponses.ErrorOf(result)!), outcomeUnknown: false);
+        var error = Keys.CommandResponses.ErrorOf(result)!;
+        Assert.Equal((NodeErrorCode.FailedPrecondition, false), (error.Code, error.OutcomeUnknown));
     }
 
     [Fact]
