@@ -17,7 +17,8 @@ internal sealed class AcknowledgedRevisions(KvNode node)
     private readonly ConcurrentDictionary<KeyspaceId, Newest> _keyspaces = [];
 
     /// <summary>Call this before the response is sent.</summary>
-    public void Record(EtcdKeyspace keyspace, object? request, object? response)
+    /// <param name="relayedAt">For a relayed call, the result of <see cref="RevisionOf"/> before it was sent.</param>
+    public void Record(EtcdKeyspace keyspace, object? request, object? response, long relayedAt = 0)
     {
         var header = response switch
         {
@@ -27,9 +28,12 @@ internal sealed class AcknowledgedRevisions(KvNode node)
             TxnResponse transaction => transaction.Header,
             CompactionResponse compaction => compaction.Header,
             LeaseRevokeResponse revocation => revocation.Header,
+            WatchResponse watch => watch.Header,
             _ => null,
         };
         if (header is null) return;
+        // Without a replica, only an older answer of the leader reveals that a migration has restarted the revisions.
+        if (header.Revision < relayedAt) _keyspaces.TryRemove(keyspace.Range.Keyspace, out _);
         var newest = NewestOf(keyspace, LocalRangeOf(keyspace));
         Raise(ref newest.Revision, header.Revision);
         if (request is CompactionRequest compact) Raise(ref newest.Compaction, compact.Revision);

@@ -31,9 +31,11 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         if (method.IsStream)
             return await (router.ReplicaOf(keyspace.Group, call.Context) is { } replica
                 ? RelayStreamAsync(replica, keyspace, method, call) : here(call)).ConfigureAwait(false);
-        var response = await (node.RunsReplica(keyspace.Group) ? here(call) : RelayAsync(keyspace, method, call, here))
+        var isLocal = node.RunsReplica(keyspace.Group);
+        var relayedAt = isLocal ? 0 : acknowledged.RevisionOf(keyspace);
+        var response = await (isLocal ? here(call) : RelayAsync(keyspace, method, call, here))
             .ConfigureAwait(false);
-        acknowledged.Record(keyspace, call.Request, response);
+        acknowledged.Record(keyspace, call.Request, response, relayedAt);
         return response;
     }
 
@@ -80,6 +82,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
                 null, ForwardedHeaders.OptionsOf(call.Context, headers));
             await StreamPump.RunAsync(duplex, call.Requests, call.Responses!, ended, received: response =>
             {
+                acknowledged.Record(keyspace, request: null, response);
                 // The header of any other response says how far a watch has come, so it must stay as it is.
                 if (response is WatchResponse { Canceled: true, Header: { Revision: > 0 } header })
                     header.Revision = Math.Max(header.Revision, acknowledged.RevisionOf(keyspace));

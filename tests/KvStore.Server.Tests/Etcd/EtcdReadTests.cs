@@ -78,6 +78,19 @@ public sealed class EtcdReadTests
                 await EtcdCaller.FailsAsync(StatusCode.OutOfRange, "mvcc: required revision has been compacted",
                     etcd.RangeAsync(new(local) { Revision = revision - 1 }));
             }
+            await etcd.DeleteAsync(new() { Key = Bytes("b") });
+        }
+
+        // A migration restarts the revisions, so the nodes must forget those that they have acknowledged.
+        await using var client = await SingleNode.ConnectAsync(cluster.Endpoints);
+        var migrations = client.Cluster.Migrations;
+        await migrations.AbandonAsync(await migrations.BeginAsync("etcd", "source", baseRevision: 1));
+        foreach (var endpoint in cluster.Endpoints)
+        {
+            using var channel = GrpcChannel.ForAddress(endpoint);
+            var etcd = new EtcdCaller(channel.CreateCallInvoker());
+            Assert.Equal(1, (await etcd.RangeAsync(All)).Header.Revision);
+            Assert.Equal(1, (await etcd.Maintenance.StatusAsync(new())).Header.Revision);
         }
     }
 
