@@ -35,13 +35,14 @@ internal sealed class LockedCommand(
 
     public async Task<LockedCommandOutcome> RunAsync(CancellationToken interrupted)
     {
+        using var processes = ICommandProcesses.Create(console.Error);
         // After a pause of kvctl, the lock may be lost or about to be lost. The overdue renewal decides which.
+        // Starting the watchdog takes time, so this check is the last step before the command starts.
         while (validity.SafeFor() is var left && left <= validity.Notice)
         {
             if (left == TimeSpan.Zero) return new(CannotRun, CommandEndReason.Lost);
             await Task.Delay(LookEvery, validity.Time, interrupted);
         }
-        using var processes = ICommandProcesses.Create(console.Error);
         Task<int> exited;
         try
         {
