@@ -63,10 +63,10 @@ def a_lock_that_is_lost_before_its_response_arrives_is_not_handed_out(stage: Sta
     response = stage.proxy.intercept(ACQUIRE)
     acquiring = kv.start("lock", stage.name, wait=0)
     response.wait()
-    kv.sleep_machine(SLEEP)
-    # The lock passes on, as it would have during the sleep.
+    # The lock passes on, as it would during the sleep. This comes first, because a client may revoke its lost lease.
     PLAIN.send("DELETE", f"leases/{PLAIN.lock(stage.name)['holder']['lease']}")
     stage.rival.lock(stage.name)
+    kv.sleep_machine(SLEEP)
     response.deliver()
     assert error_of(acquiring.result).code in (*TIMEOUTS, "LEASE_NOT_FOUND")
 
