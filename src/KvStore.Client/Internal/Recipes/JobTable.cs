@@ -36,8 +36,11 @@ internal sealed partial class JobTable(string name)
     public (DateTimeOffset Time, string Job) ParseIndex(KvEntry entry)
     {
         var rest = entry.KeyText.AsSpan(IndexPrefix.Length);
-        var milliseconds = long.Parse(rest[..TimeDigits], CultureInfo.InvariantCulture);
-        return (DateTimeOffset.FromUnixTimeMilliseconds(milliseconds), rest[(TimeDigits + 1)..].ToString());
+        return rest.IndexOf('/') == TimeDigits
+            && long.TryParse(rest[..TimeDigits], NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+            && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? (DateTimeOffset.FromUnixTimeMilliseconds(milliseconds), rest[(TimeDigits + 1)..].ToString())
+            : throw Foreign(entry, "It has no due time. Delete it.");
     }
 
     public async Task<ScheduledJob?> ReadAsync(IKvTransactionContext transaction, string job,
@@ -71,7 +74,9 @@ internal sealed partial class JobTable(string name)
         }
     }
 
-    public static ScheduledJob ParseJob(KvEntry entry) => Parse(entry, Json.Default.ScheduledJob);
+    public static ScheduledJob ParseJob(KvEntry entry) => Parse(entry, Json.Default.ScheduledJob, job =>
+        job is { Times: not null, Payload: not null, RetryDelay.Ticks: >= 0, MissedAfter.Ticks: >= 0 }
+        && Array.TrueForAll(job.Earlier ?? [], earlier => earlier?.Times is not null));
 
     public static byte[] ValueOf(ScheduledJob job) =>
         JsonSerializer.SerializeToUtf8Bytes(job, Json.Default.ScheduledJob);
@@ -105,23 +110,27 @@ internal sealed partial class JobTable(string name)
         return state.Finish();
     }
 
-    public static KvJobFailure ParseFailure(KvEntry entry) => Parse(entry, Json.Default.KvJobFailure);
+    public static KvJobFailure ParseFailure(KvEntry entry) =>
+        Parse(entry, Json.Default.KvJobFailure, failure => failure is { Job: not null, Reason: not null });
 
     private string IndexKey(string job, ScheduledJob state) =>
         $"{IndexPrefix}{RecipeNames.TimeKey(state.NotBefore)}/{job}";
 
-    private static T Parse<T>(KvEntry entry, JsonTypeInfo<T> type)
+    private static T Parse<T>(KvEntry entry, JsonTypeInfo<T> type, Func<T, bool> isComplete)
     {
         try
         {
-            return JsonSerializer.Deserialize(entry.Value.Span, type) ?? throw new JsonException("The value is null.");
+            return JsonSerializer.Deserialize(entry.Value.Span, type) is { } value && isComplete(value)
+                ? value : throw Foreign(entry, "A member is missing or invalid.");
         }
         catch (JsonException e)
         {
-            throw new KvPreconditionFailedException(
-                $"The key '{entry.KeyText}' was not written by a scheduler: {e.Message}", inner: e);
+            throw Foreign(entry, e.Message, e);
         }
     }
+
+    private static KvPreconditionFailedException Foreign(KvEntry entry, string problem, Exception? inner = null) =>
+        new($"The key '{entry.KeyText}' was not written by a scheduler: {problem}", inner: inner);
 
     [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

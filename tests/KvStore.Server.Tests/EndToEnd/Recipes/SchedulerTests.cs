@@ -40,6 +40,22 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
         Assert.Equal(0, await _client.CountAsync($"scheduler/{_scheduler.Name}/"));
     }
 
+    [Theory]
+    [InlineData("jobs/a", "{}")]
+    [InlineData("jobs/a", """{"times":{}}""")]
+    [InlineData("jobs/a", """{"times":{},"payload":"","earlier":[{}]}""")]
+    [InlineData("due/0", "")]
+    [InlineData("due/99999999999999999999/a", "")]
+    [InlineData("due/00999999999999999999/a", "")]
+    public async Task A_key_that_no_scheduler_has_written_is_named_in_the_error(string key, string value)
+    {
+        await _client.PutAsync($"scheduler/{_scheduler.Name}/{key}", value);
+
+        var error = await Assert.ThrowsAsync<KvPreconditionFailedException>(
+            () => key is ['d', ..] ? TryTakeAsync() : (Task)_scheduler.PauseAsync("a"));
+        Assert.Contains($"{key}' was not written by a scheduler", error.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// In Berlin, daylight saving time skips 02:30 on 31 March 2030, and makes 02:30 occur twice on 27 October 2030.
     /// </summary>
