@@ -187,6 +187,29 @@ public sealed class BadInputTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
+    public async Task A_transaction_with_the_write_id_of_a_put_is_refused_as_a_call_and_in_a_session()
+    {
+        var key = ByteString.CopyFromUtf8("reused");
+        var opened = await Client.OpenSessionAsync(new OpenSessionRequest { Key = key });
+        var id = new WriteId { SessionGroup = opened.SessionGroup, SessionIndex = opened.SessionIndex, Sequence = 1 };
+        var range = (await Client.PutAsync(new PutRequest { Key = key, WriteId = id })).Header;
+        var delete = new TransactionRequest { Success = { new TransactionOperation { Delete = new() { Key = key } } } };
+
+        await RefusedAsync(() => Client.TransactionAsync(new(delete) { WriteId = id }).ResponseAsync,
+            StatusCode.InvalidArgument, ErrorCode.InvalidArgument, "write_id");
+
+        using var session = Client.Session();
+        var batch = new Batch
+        {
+            Route = new() { RangeId = range.RangeId, Epoch = range.Epoch }, SessionGroup = id.SessionGroup,
+            SessionIndex = id.SessionIndex, Operations = { new Operation { Sequence = 1, Transaction = delete } },
+        };
+        await session.RequestStream.WriteAsync(new SessionRequest { Batches = { batch } });
+        Assert.True(await session.ResponseStream.MoveNext());
+        Assert.Contains("write_id", session.ResponseStream.Current.Results[0].Error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_write_under_an_unknown_session_is_never_applied_blindly()
     {
         var key = ByteString.CopyFromUtf8("ghost");
