@@ -35,13 +35,13 @@ internal static class RequestSoak
         using var spare = PortBlock.Claim(SparePorts);
         foreach (var seed in Enumerable.Range(first, rounds))
         {
-            // Users need TLS. Every fourth round has neither.
+            // Users need TLS, which also enables the audit log. Every fourth round has none of them.
             var (directory, isSecure, known) = (Path.Combine(parent, $"{seed}"), seed % 4 != 0, findings.Count);
             output.WriteLine($"Seed {seed}: three nodes {(isSecure ? "with" : "without")} users, in {directory}");
             await using var cluster = await ProcessCluster.StartAsync(new()
             {
                 Server = server, Directory = directory, Kvctl = isSecure ? kvctl : null, RequiresTls = isSecure,
-                Environment = EnvironmentOf(directory, spare[0]),
+                Environment = EnvironmentOf(directory, spare[0], isSecure),
             }, cancellationToken);
             using var sender = new Sender(cluster, rate);
             int[] ports = [.. Enumerable.Range(1, SparePorts - 1).Select(n => spare[n]), cluster.Nodes[0].Ports.Client];
@@ -72,10 +72,10 @@ internal static class RequestSoak
     }
 
     /// <summary>Makes the nodes record every call as slow, audit it, measure it and trace it.</summary>
-    private static Dictionary<string, string> EnvironmentOf(string directory, int closedPort) => new()
+    private static Dictionary<string, string> EnvironmentOf(string directory, int closedPort, bool audits) => new()
     {
         ["KVSTORE_SlowCallMilliseconds"] = "1", ["KVSTORE_TestEveryCallIsSlow"] = "true",
-        ["KVSTORE_AuditPrefixes"] = "*", ["KVSTORE_OtlpEndpoint"] = $"http://127.0.0.1:{closedPort}",
+        ["KVSTORE_AuditPrefixes"] = audits ? "*" : "", ["KVSTORE_OtlpEndpoint"] = $"http://127.0.0.1:{closedPort}",
         ["KVSTORE_EtcdBcryptCost"] = "4",
         // The runtime listens to the server's spans, and keeps them in a small buffer.
         ["DOTNET_EnableEventPipe"] = "1", ["DOTNET_EventPipeCircularMB"] = "1",
