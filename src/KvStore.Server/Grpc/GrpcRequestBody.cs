@@ -50,7 +50,15 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isReleasedByRead && _receiving == 0) _memory!.Release();
-        var read = await _body.ReadAsync(cancellationToken).ConfigureAwait(false);
+        ReadResult read;
+        try
+        {
+            read = await _body.ReadAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException gone)
+        {
+            throw Cancelled(gone);
+        }
         try
         {
             var (length, isCompressed) = HeaderOf(read.Buffer);
@@ -67,7 +75,7 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
         }
         catch (Exception e)
         {
-            _body.AdvanceTo(read.Buffer.Start);
+            AdvanceTo(read.Buffer.Start);
             // No handler runs yet, unless the requests arrive as a stream.
             var error = Method is { Type: not MethodType.DuplexStreaming } method
                 ? exchange.Confine(e, method.FullName, mayWrite: false) : null;
@@ -84,14 +92,29 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
         return false;
     }
 
-    public override void AdvanceTo(SequencePosition consumed) => _body.AdvanceTo(consumed);
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) =>
-        _body.AdvanceTo(consumed, examined);
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        try
+        {
+            _body.AdvanceTo(consumed, examined);
+        }
+        catch (IOException gone)
+        {
+            throw Cancelled(gone);
+        }
+    }
 
     public override void CancelPendingRead() => _body.CancelPendingRead();
 
     public override void Complete(Exception? exception = null) => _body.Complete(exception);
+
+    /// <summary>
+    /// The web server reports a reset or a disconnect to the reader just before it marks the call as cancelled. Its
+    /// exception would then be logged and counted as an internal error.
+    /// </summary>
+    private static RpcException Cancelled(IOException gone) => new(new Status(StatusCode.Cancelled, gone.Message));
 
     /// <summary>
     /// Reads the gRPC header. Returns the default if the header is incomplete or the gRPC server will refuse the
