@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using KvStore.Jepsen.Requests.Generation;
 using KvStore.Protocol.V1;
-using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Jepsen.Requests;
 
