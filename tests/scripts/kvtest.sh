@@ -68,6 +68,10 @@ printed "= mode ,yes,full,false"
 KVSTORE_REQUIRE_INTEROP=1 run 1 "0 passed, 1 failed" skipping
 BROKEN=build run 1 "0 passed, 1 failed" --all
 BROKEN=programs run 1 "10 passed, 1 failed" Raft faults
+# The limit stops the loop after one second of CPU time, however busy the machine is.
+fake spinning '(ulimit -t 1; while :; do :; done) || true'
+run 0 "1 passed, 0 failed" spinning
+printed "CPU seconds: .* spinning 1\b.*"
 run 2 "" unknown
 run 2 "" Raft --all
 

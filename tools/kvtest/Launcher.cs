@@ -26,13 +26,17 @@ internal sealed class Launcher : IDisposable
     public Launcher()
     {
         // The scripts share their packages in this folder. It also tells them that the solution is built.
-        Environment.SetEnvironmentVariable("KV_RUN_DIRECTORY", _directory.CreateSubdirectory("shared").FullName);
+        var shared = _directory.CreateSubdirectory("shared").FullName;
+        Environment.SetEnvironmentVariable("KV_RUN_DIRECTORY", shared);
+        Cpu = new CpuAccounts($"KV_RUN_DIRECTORY={shared}");
         _signals =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt),
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt),
         ];
     }
+
+    public CpuAccounts Cpu { get; }
 
     /// <summary>
     /// A lower priority lets a command fill the CPU time that the tests in real time leave idle. If other programs
@@ -68,12 +72,14 @@ internal sealed class Launcher : IDisposable
             await Task.WhenAll(exit, kill.WaitForExitAsync());
         }
         if (_interrupted) throw new OperationCanceledException();
+        Cpu.AddExited(name);
         return new(name, process.ExitCode, (int)clock.Elapsed.TotalSeconds, await File.ReadAllLinesAsync(log));
     }
 
     public void Dispose()
     {
         foreach (var signal in _signals) signal.Dispose();
+        Cpu.Dispose();
         _directory.Delete(recursive: true);
     }
 

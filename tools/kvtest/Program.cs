@@ -28,4 +28,5 @@ catch (OperationCanceledException)
     Console.Error.WriteLine("The test run was interrupted.");
     return 130;
 }
+Console.WriteLine(launcher.Cpu.Describe());
 return report.Finish();
