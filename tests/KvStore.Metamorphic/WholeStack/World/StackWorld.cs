@@ -12,7 +12,7 @@ internal sealed class StackWorld
 {
     private const int SpinsMax = 1_000_000;
     private static readonly TimeSpan SecondSiteLagMax = TimeSpan.FromMilliseconds(2);
-    private static StackWorld? s_current;
+    private static StackWorld? _current;
 
     private readonly List<Site> _sites = [];
     private readonly TextWriter? _trace;
@@ -20,13 +20,13 @@ internal sealed class StackWorld
 
     static StackWorld() => ExceptionHandling.SetUnhandledExceptionHandler(static exception =>
     {
-        if (exception is not LifeEndedException) s_current!.Findings.Report("exception", exception.ToString());
+        if (exception is not LifeEndedException) _current!.Findings.Report("exception", exception.ToString());
         return true;
     });
 
     public StackWorld(ulong seed, SimulationOptions options)
     {
-        (s_current, Seed, _trace) = (this, seed, options.Trace);
+        (_current, Seed, _trace) = (this, seed, options.Trace);
         Random = VirtualRandom.Stream(seed, "stack");
         _sites.Add(Primary = new Site(this, 1, seed, options));
         Clock = Primary.Cluster.Clock;
