@@ -23,7 +23,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     private static readonly string[] ForAllUsers =
     [
         "Cluster/GetMap", "Cluster/Probe", "Users/WhoAmI", "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-        "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "Indexes/List",
+        "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "Indexes/List", "Keyspaces/Describe",
     ];
 
     private static readonly string[] ForUsersWithKeys =
