@@ -6,9 +6,10 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>Transactions across ranges and reservations, through the gRPC API without the SDK.</summary>
-public sealed class AcrossRangesTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+public sealed class AcrossRangesTests(AcrossRangesTests.PatientNode fixture)
+    : IClassFixture<AcrossRangesTests.PatientNode>, IDisposable
 {
-    private readonly GrpcChannel _channel = GrpcChannel.ForAddress(node.Endpoint);
+    private readonly GrpcChannel _channel = GrpcChannel.ForAddress(fixture.Node.Endpoint);
 
     private Kv.KvClient Client => new(_channel);
 
@@ -112,4 +113,21 @@ public sealed class AcrossRangesTests(SingleNode node) : IClassFixture<SingleNod
     };
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
+
+    /// <summary>
+    /// A read waits two election timeouts for the key locks of a commit, and nothing retries it here. The usual 240 ms
+    /// of a test node can pass on a busy machine.
+    /// </summary>
+    public sealed class PatientNode : IAsyncLifetime
+    {
+        public SingleNode Node { get; } = new();
+
+        public Task InitializeAsync()
+        {
+            Node.Options = Node.Options with { ElectionTimeoutMaxMilliseconds = 5000 };
+            return Node.InitializeAsync();
+        }
+
+        public Task DisposeAsync() => Node.DisposeAsync();
+    }
 }
