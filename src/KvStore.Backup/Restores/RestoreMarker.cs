@@ -95,7 +95,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             if (count == 0) continue;
             throw new KvBackupException(KvBackupError.Failed, target.IsWholeCluster
                 ? $"the cluster is not empty: keyspace '{name}' has {count} keys. Restore into a new cluster, or "
-                    + "restore only a prefix (kvctl: --prefix)."
+                    + "restore only a prefix (kvctl: --prefix). If a restore was interrupted after its last key, only "
+                    + "its users remain to be restored (kvctl: --users only)."
                 : $"keyspace '{name}' has {count} keys that begin with '{target.As}'. Delete them, or restore under "
                     + "another prefix (kvctl: --as).");
         }
