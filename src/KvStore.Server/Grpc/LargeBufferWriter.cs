@@ -21,10 +21,18 @@ internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messag
     {
         var size = message.CalculateSize();
         context.SetPayloadLength(size);
-        var writer = context.GetBufferWriter();
-        message.WriteTo(size <= BlockBytes ? writer : new LargeBufferWriter(writer, size));
-        context.Complete();
-        return size;
+        try
+        {
+            var writer = context.GetBufferWriter();
+            message.WriteTo(size <= BlockBytes ? writer : new LargeBufferWriter(writer, size));
+            context.Complete();
+            return size;
+        }
+        catch (InvalidOperationException closed)
+        {
+            // At the deadline, the gRPC server completes the response on another thread, even during this method.
+            throw new RpcException(new Status(StatusCode.DeadlineExceeded, closed.Message));
+        }
     }
 
     public void Advance(int count)

@@ -87,7 +87,7 @@ internal sealed class LockRequests(LockOperations locks, LockAccessRules claims,
     private static TimeSpan WaitOf(AcquireLockRequest request, RequestContext context)
     {
         if (request.WaitMs == 0) return CallTimeLimit.Left(context);
-        var wait = TimeSpan.FromMilliseconds(request.WaitMs);
+        var wait = CallTimeLimit.Of(request.WaitMs);
         if (context.Deadline == DateTime.MaxValue) return wait;
         var left = CallTimeLimit.Left(context) - AnswerTime;
         return left < TimeSpan.Zero ? TimeSpan.Zero : left < wait ? left : wait;

@@ -17,8 +17,6 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
     /// <summary>A handler's own time limit passes this much earlier, because its error can name the cause.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan TimerMax = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
-
     private static readonly NodeError Late =
         new(NodeErrorCode.DeadlineExceeded, "the deadline had already passed when the call arrived; nothing was done");
 
@@ -64,7 +62,7 @@ internal sealed class DeadlineStage(TimeProvider timers) : PipelineStage(StageSc
 
     private ITimer StartTimer(CancellableCall call, ApiMethod method, TimeSpan limit, TimeSpan left) =>
         timers.CreateTimer(_ => call.End(ExpiryOfRoute(call, timers) ?? Expired(method, limit)), null,
-            Min(left, TimerMax), Timeout.InfiniteTimeSpan);
+            Min(left, CallTimeLimit.Max), Timeout.InfiniteTimeSpan);
 
     private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, TimeSpan limit,
         ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> next)

@@ -24,6 +24,20 @@ public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsy
     public async Task DisposeAsync() => await Client.DisposeAsync();
 
     [Theory]
+    [InlineData(uint.MaxValue, null)]
+    [InlineData(0u, 100)]
+    public async Task A_wait_or_a_deadline_may_be_longer_than_a_timer(uint waitMs, int? deadlineDays)
+    {
+        var name = $"long-{waitMs}";
+        var lease = await Client.Leases.GrantUnattendedAsync(Long.TimeToLive,
+            new() { Keyspace = "system", NearKey = $"lock/{name}" });
+        using var channel = GrpcChannel.ForAddress(node.Endpoint);
+        var claim = new Locking.AcquireLockRequest { Name = name, Lease = lease.Value, WaitMs = waitMs };
+        var deadline = deadlineDays is { } days ? DateTime.UtcNow.AddDays(days) : (DateTime?)null;
+        Assert.True((await new Locking.Lock.LockClient(channel).AcquireAsync(claim, deadline: deadline)).Acquired);
+    }
+
+    [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
     public async Task A_fenced_write_is_accepted_in_every_range_until_another_one_has_acquired_the_lock(
