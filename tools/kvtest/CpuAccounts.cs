@@ -5,7 +5,8 @@ namespace KvStore.TestRunner;
 /// <summary>
 /// Measures the CPU time of each part, because its duration depends on the parts beside it. Linux adds the time of a
 /// process to the parent that waits for it. Nobody waits for detached processes, such as the nodes of a local cluster
-/// and the compiler server, so they are sampled, and count for the part that started them. Thread-safe.
+/// and the compiler server, or for a test host that exits late. Processes are therefore also sampled, and count for the
+/// part that started them. Each method misses some time, so the greater result is reported. Thread-safe.
 /// </summary>
 internal sealed class CpuAccounts : IDisposable
 {
@@ -13,15 +14,15 @@ internal sealed class CpuAccounts : IDisposable
 
     private readonly string _runVariable;
     private readonly long _machineAtStart = MachineTicks();
-    private readonly Dictionary<string, (string Part, long Ticks)> _accounts = [];
+    private readonly Dictionary<string, (string Part, long Waited, long Sampled)> _accounts = [];
     private readonly Timer _sampler;
-    private long _waitedTicks;
+    private long _waitedTicks = Stat.Of("self")!.WaitedTicks;
 
     /// <param name="runVariable">An assignment that only the environments of this run's processes contain.</param>
     public CpuAccounts(string runVariable)
     {
         _runVariable = runVariable;
-        _sampler = new(_ => SampleDetached(), null, TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        _sampler = new(_ => Sample(), null, TimeSpan.Zero, TimeSpan.FromSeconds(1));
     }
 
     /// <summary>Call this as soon as the command of a part has exited.</summary>
@@ -30,7 +31,7 @@ internal sealed class CpuAccounts : IDisposable
         lock (_accounts)
         {
             var waited = Stat.Of("self")!.WaitedTicks;
-            (_accounts[part], _waitedTicks) = ((part, waited - _waitedTicks), waited);
+            (_accounts[part], _waitedTicks) = ((part, waited - _waitedTicks, 0), waited);
         }
     }
 
@@ -38,8 +39,9 @@ internal sealed class CpuAccounts : IDisposable
     {
         lock (_accounts)
         {
-            var parts = _accounts.Values.GroupBy(account => account.Part, account => account.Ticks)
-                .Select(part => (Name: part.Key, Seconds: part.Sum() / TicksPerSecond))
+            var parts = _accounts.Values.GroupBy(account => account.Part)
+                .Select(part => (Name: part.Key,
+                    Seconds: Math.Max(part.Sum(each => each.Waited), part.Sum(each => each.Sampled)) / TicksPerSecond))
                 .OrderByDescending(part => part.Seconds).ToList();
             var machine = (MachineTicks() - _machineAtStart) / TicksPerSecond;
             return $"CPU seconds: {parts.Sum(part => part.Seconds):F0} of the machine's {machine:F0}. "
@@ -68,14 +70,16 @@ internal sealed class CpuAccounts : IDisposable
         }
     }
 
-    private void SampleDetached()
+    private void Sample()
     {
         foreach (var process in new DirectoryInfo("/proc").EnumerateDirectories().Select(folder => folder.Name))
         {
-            if (!char.IsAsciiDigit(process[0]) || PartOf(process) is not { } part || Stat.Of(process) is not { } stat
-                || stat.Parent == $"{Environment.ProcessId}" || PartOf(stat.Parent) is not null)
+            if (!char.IsAsciiDigit(process[0]) || PartOf(process) is not { } part || Stat.Of(process) is not { } stat)
                 continue;
-            lock (_accounts) _accounts[$"{process} {stat.StartTime}"] = (part, stat.OwnTicks + stat.WaitedTicks);
+            var isDetached = stat.Parent != $"{Environment.ProcessId}" && PartOf(stat.Parent) is null;
+            lock (_accounts)
+                _accounts[$"{process} {stat.StartTime}"] =
+                    (part, isDetached ? stat.OwnTicks + stat.WaitedTicks : 0, stat.OwnTicks);
         }
     }
 
