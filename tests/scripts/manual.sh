@@ -74,7 +74,7 @@ options_exist() {
     *[A-Z]*) return ;; # The command has a placeholder, such as FILE.
     # simulation.sh, stack.sh and fuzzing.sh run the short forms of these commands.
     "tools/soak simulation"*|"tools/soak stack"|"tools/soak fuzz"*) return ;;
-    "tools/simulate metamorphic contention"|"tools/simulate metamorphic failover") [ "${KV_TEST_SIZE:-}" = full ] || words+=(--runs 1) ;;
+    "tools/simulate metamorphic "[a-z]*) [ "${KV_TEST_SIZE:-}" = full ] || words+=(--runs 1) ;;
     tools/simulate\ metamorphic*|tools/simulate\ stack*) words+=(--help) ;; # With --help, the program still rejects unknown options.
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
     tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
