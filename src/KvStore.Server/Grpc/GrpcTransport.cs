@@ -14,6 +14,14 @@ internal sealed class GrpcTransport : IApiTransport
     public static RequestContext ContextOf(ApiMethod method, ServerCallContext call) =>
         new(HttpExchange.Of(call.GetHttpContext()), method, call.Deadline, call.CancellationToken);
 
+    /// <summary>
+    /// Returns the error for a handler's exception, or null for a cancellation. The gRPC server closes the response at
+    /// the deadline while the handler still runs, and would log the resulting exception as an error of the node.
+    /// </summary>
+    public static RpcException? ErrorOf(Exception failure, RequestContext context) => ErrorMetadata.Of(
+            failure, context, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax)
+        ?? (failure is OperationCanceledException ? null : new(new Status(StatusCode.Cancelled, failure.Message)));
+
     public ServerServiceDefinition Build() => _services.Build();
 
     public void Add<TRequest, TResponse>(ApiMethod method, Method<TRequest, TResponse> wire,
@@ -49,7 +57,4 @@ internal sealed class GrpcTransport : IApiTransport
             throw error;
         }
     }
-
-    private static RpcException? ErrorOf(Exception failure, RequestContext context) => ErrorMetadata.Of(
-        failure, context, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax);
 }

@@ -9,6 +9,10 @@ internal sealed class FakeRequest(string? connection = null, Action? aborted = n
     public static readonly ApiMethod Route =
         ApiMethod.Route(ApiKind.Http, "route", CallEffect.Writes, TimeLimit.Short, MemoryClass.Control);
 
+    public bool Closed { get; init; }
+
+    public override bool IsClosed => Closed;
+
     public override CancellationToken Aborted => CancellationToken.None;
 
     public override string? ConnectionId => connection;
