@@ -17,6 +17,9 @@ internal static class CallCodec
             {
                 OutcomeUnknown = index != LogIndex.None,
             };
+        // No group command returns a value, but a lock request gets whatever result its write id has in the session.
+        if (error is null && result.HasCurrent)
+            error = new(NodeErrorCode.InvalidArgument, "write_id: it was already used for another kind of write");
         if (error is not null)
         {
             return new GroupCallReply
@@ -30,7 +33,6 @@ internal static class CallCodec
                 },
             };
         }
-        Invariant.That(!result.HasCurrent, "results of group commands hold no value");
         return new GroupCallReply
         {
             CallId = call, Index = index.Value, Status = (uint)result.Status, Revision = result.Revision.Value,
