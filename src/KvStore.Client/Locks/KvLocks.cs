@@ -128,7 +128,7 @@ public sealed class KvLocks : IKvLocks
                 if (token == 0) return null;
                 // During the wait, the keyspace may have been created again with another lock scope.
                 if (await readFullName().ConfigureAwait(false) != name) continue;
-                // If the process was paused, the lock may have passed on to the next waiter already.
+                // If the process was paused, the next waiter may already hold the lock.
                 if (lease.SafeFor == TimeSpan.Zero) continue;
                 if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
                 var hold = new AcquiredLock(_client, _calls, lease);
