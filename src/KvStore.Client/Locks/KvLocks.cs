@@ -13,6 +13,8 @@ namespace KvStore.Client.Locks;
 /// </summary>
 public sealed class KvLocks : IKvLocks
 {
+    private const int LossesMax = 3;
+
     private readonly KvClient _client;
     private readonly LockCalls _calls;
 
@@ -30,7 +32,7 @@ public sealed class KvLocks : IKvLocks
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the wait and removes the caller from the queue.</param>
     /// <exception cref="KvTimeoutException">The lock was not acquired within
-    /// <see cref="KvLockOptions.Wait"/>.</exception>
+    /// <see cref="KvLockOptions.Wait"/>, or its lease kept expiring before it could be returned.</exception>
     /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
     /// <exception cref="KvResourceExhaustedException">The lock already has 10,000 waiters, or there are too many
@@ -100,52 +102,70 @@ public sealed class KvLocks : IKvLocks
         }
     }
 
-    internal Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
-        CancellationToken cancellationToken) => ClaimAsync(relativeName,
-            () => _client.FullLockNameAsync(relativeName, cancellationToken), options, wait, cancellationToken);
-
     /// <summary>Returns a lock whose name and lease were still valid after it was granted, or null.</summary>
-    internal async Task<KvLock?> ClaimAsync(string relativeName, Func<ValueTask<string>> readFullName,
-        KvLockOptions options, TimeSpan? wait, CancellationToken cancellationToken)
+    internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
+        CancellationToken cancellationToken)
     {
         var started = _client.Options.TimeProvider.GetTimestamp();
-        while (true)
+        for (var attempt = 1; ; attempt++)
         {
-            var name = await readFullName().ConfigureAwait(false);
-            LockCalls.Check(name, options.Value);
-            var lease =
-                await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
-                    .ConfigureAwait(false);
-            KvLock? held = null;
-            try
-            {
-                var left = wait is { } whole
-                    ? Max(whole - _client.Options.TimeProvider.GetElapsedTime(started), TimeSpan.Zero)
-                    : (TimeSpan?)null;
-                using var until = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
-                var token =
-                    await _calls.AcquireAsync(name, lease.Id, options.Value, left, until.Token).ConfigureAwait(false);
-                if (token == 0) return null;
-                // During the wait, the keyspace may have been created again with another lock scope.
-                if (await readFullName().ConfigureAwait(false) != name) continue;
-                // If the process was paused, the next waiter may already hold the lock.
-                if (lease.SafeFor == TimeSpan.Zero) continue;
-                if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
-                var hold = new AcquiredLock(_client, _calls, lease);
-                return held = new KvLock(hold, relativeName, new KvFence(name, token));
-            }
-            catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
-                && !cancellationToken.IsCancellationRequested)
-            {
-                // The lease expired while the caller was waiting in the lock's queue, for example because the cluster
-                // was unreachable. The retry uses a new lease and joins the end of the queue.
-                Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
-            }
-            finally
-            {
-                if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
-            }
+            var (held, isLost) = await ClaimOnceAsync(relativeName,
+                () => _client.FullLockNameAsync(relativeName, cancellationToken), options, Left, cancellationToken)
+                .ConfigureAwait(false);
+            if (!isLost) return held;
+            LimitLosses(relativeName, attempt, isWaitOver: Left() == TimeSpan.Zero);
         }
+
+        TimeSpan? Left() => wait is { } whole
+            ? Max(whole - _client.Options.TimeProvider.GetElapsedTime(started), TimeSpan.Zero)
+            : null;
+    }
+
+    /// <summary>Tries to acquire a lock with one new lease.</summary>
+    /// <returns>The lock, or else whether its name or lease has become invalid meanwhile.</returns>
+    internal async Task<(KvLock? Held, bool IsLost)> ClaimOnceAsync(string relativeName,
+        Func<ValueTask<string>> readFullName, KvLockOptions options, Func<TimeSpan?> waitLeft,
+        CancellationToken cancellationToken)
+    {
+        var name = await readFullName().ConfigureAwait(false);
+        LockCalls.Check(name, options.Value);
+        var lease = await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
+            .ConfigureAwait(false);
+        KvLock? held = null;
+        try
+        {
+            using var until = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
+            var token =
+                await _calls.AcquireAsync(name, lease.Id, options.Value, waitLeft(), until.Token).ConfigureAwait(false);
+            if (token == 0) return (null, IsLost: false);
+            // During the wait, the keyspace may have been created again with another lock scope. If the process was
+            // paused, the next waiter may already hold the lock.
+            if (await readFullName().ConfigureAwait(false) != name || lease.SafeFor == TimeSpan.Zero)
+                return (null, IsLost: true);
+            if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
+            held = new KvLock(new AcquiredLock(_client, _calls, lease), relativeName, new KvFence(name, token));
+            return (held, IsLost: false);
+        }
+        catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
+            && !cancellationToken.IsCancellationRequested)
+        {
+            // The lease expired while the caller was waiting in the lock's queue, for example because the cluster was
+            // unreachable. A retry uses a new lease and joins the end of the queue.
+            Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
+            return (null, IsLost: true);
+        }
+        finally
+        {
+            if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Stops the retries of a caller whose calls take longer than its TTL, once its wait is over.</summary>
+    internal static void LimitLosses(string name, int losses, bool isWaitOver)
+    {
+        if (isWaitOver && losses >= LossesMax)
+            throw new KvTimeoutException($"acquire lock '{name}': its lease expired {losses} times before the lock "
+                + "could be returned, because the cluster or this process is too slow. Use a longer TTL.");
     }
 
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>

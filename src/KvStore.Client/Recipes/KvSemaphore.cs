@@ -84,12 +84,13 @@ public sealed class KvSemaphore
         if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
             && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
             return permit;
-        while (true)
+        for (var attempt = 1; ; attempt++)
         {
             permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
             await permit.DisposeAsync().ConfigureAwait(false);
+            KvLocks.LimitLosses(permit.Name, attempt, isWaitOver: _time.GetElapsedTime(started) >= options.Wait);
         }
     }
 

@@ -56,6 +56,27 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     }
 
     [Fact]
+    public async Task TryAcquire_fails_if_every_lease_is_lost()
+    {
+        _clock.PausesMax = 20;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        var error = await Assert.ThrowsAsync<KvTimeoutException>(() => client.Locks.TryAcquireAsync(_name, Long));
+        Assert.Contains("expired 3 times", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cancelled_take_stops_granting_leases_that_are_lost()
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        using var abandoned = new CancellationTokenSource();
+        (_clock.PausesMax, _clock.Paused) = (20, abandoned.Cancel);
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            new KvWorkQueue(client, _name).TakeAsync(Long with { Renewal = KvLockRenewal.None }, abandoned.Token));
+        Assert.Equal(1, _clock.Pauses);
+    }
+
+    [Fact]
     public async Task A_singleton_does_not_start_if_its_leadership_was_lost_while_it_was_created()
     {
         await using var client = Connect(pausedAfter: null);
@@ -77,17 +98,27 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         new KvClientOptions { Timeout = Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary },
         address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter)));
 
-    /// <summary>Jumps once without firing a timer, which is what a process sees directly after a pause.</summary>
+    /// <summary>Jumps without firing a timer, which is what a process sees directly after a pause.</summary>
     private sealed class PausedClock : TimeProvider
     {
-        private volatile bool _hasPaused;
+        private int _jumps;
 
-        public bool HasPaused => _hasPaused;
+        public int PausesMax { get; set; } = 1;
 
-        public void PauseOnce() => _hasPaused = true;
+        public Action? Paused { get; set; }
+
+        public int Pauses => Math.Min(Volatile.Read(ref _jumps), PausesMax);
+
+        public bool HasPaused => Pauses > 0;
+
+        public void Jump()
+        {
+            Interlocked.Increment(ref _jumps);
+            Paused?.Invoke();
+        }
 
         public override long GetTimestamp() =>
-            base.GetTimestamp() + (_hasPaused ? (long)Pause.TotalSeconds * TimestampFrequency : 0);
+            base.GetTimestamp() + (Pauses * (long)Pause.TotalSeconds * TimestampFrequency);
     }
 
     private sealed class Pauser(PausedClock clock, Type? requestType) : Interceptor
@@ -102,7 +133,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
             async Task<TResponse> AnswerAsync()
             {
                 var response = await call;
-                if (typeof(TRequest) == requestType) clock.PauseOnce();
+                if (typeof(TRequest) == requestType) clock.Jump();
                 return response;
             }
         }
@@ -117,7 +148,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         public Worker(PausedClock clock, TaskCompletionSource<bool> started)
         {
             (_started, _wasPaused) = (started, !clock.HasPaused);
-            clock.PauseOnce();
+            clock.Jump();
         }
 
         public Task RunAsync(KvFence fence, CancellationToken cancellationToken) =>

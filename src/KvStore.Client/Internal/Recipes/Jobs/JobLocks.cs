@@ -46,7 +46,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
 
     /// <param name="names">Distinct lock names for which <see cref="Holds"/> is false. A name that is already held must
     /// not be passed, because the cluster would grant the lock a second time to the same lease.</param>
-    /// <returns>For each name, the lock, or null if another lease holds it.</returns>
+    /// <returns>For each name, the lock, or null if another lease holds it or it is already lost.</returns>
     public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
         if (client is not KvClient own)
@@ -57,8 +57,10 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         if (options.Renewal == KvLockRenewal.None)
         {
             var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
-            return await AcquireAloneAsync(names, name => own.Locks.ClaimAsync(name, () => new(scope.FullName(name)),
-                options, TimeSpan.Zero, CancellationToken.None)).ConfigureAwait(false);
+            // A lost lock is not retried here, because only the dispatcher knows whether a worker still waits.
+            return await AcquireAloneAsync(names, async name => (await own.Locks.ClaimOnceAsync(name,
+                () => new(scope.FullName(name)), options, () => TimeSpan.Zero, CancellationToken.None)
+                .ConfigureAwait(false)).Held).ConfigureAwait(false);
         }
         for (var attempt = 1; ; attempt++)
         {
