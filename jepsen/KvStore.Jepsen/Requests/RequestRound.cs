@@ -6,6 +6,7 @@ using Google.Protobuf;
 using KvStore.Jepsen.Processes;
 using KvStore.Jepsen.Requests.Generation;
 using KvStore.Jepsen.Requests.Methods;
+using KvStore.Protocol.V1;
 
 namespace KvStore.Jepsen.Requests;
 
@@ -16,7 +17,7 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
 {
     private const int Callers = 24, CallsInTurnMin = 20, RecentKept = 2 * Callers;
 
-    private static readonly TimeSpan SceneInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SceneInterval = TimeSpan.FromSeconds(5), UsersTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The time for which a write with an unknown outcome is expected to take effect late.</summary>
     private static readonly TimeSpan LateEffectTime = TimeSpan.FromSeconds(15);
@@ -33,7 +34,7 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
     {
         var ordinary = methods.FindAll(each => !each.IsDisruptive);
         var disruptive = methods.FindAll(each => each.IsDisruptive);
-        if (cluster.TakesTls) await PrepareAsync(Scene.Users);
+        if (cluster.TakesTls) await CreateUsersAsync();
         // These calls prepare a restore, and succeed only in an empty cluster.
         await CallInTurnAsync(methods.FindAll(each => each.Name.Split('/')[^1] is "StartAbove" or "PrepareRestore"),
             TimeSpan.Zero);
@@ -135,18 +136,34 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
         });
     }
 
+    /// <summary>Until a node knows that users exist, it closes the connections that have no certificate.</summary>
+    private async Task CreateUsersAsync()
+    {
+        for (var node = 0; node < cluster.Nodes.Count && IsUp;)
+        {
+            if (await CallAsNodeAsync("Users/List", new ListUsersRequest(), node)
+                is ListUsersResponse { Users.Count: > 0 })
+                node++;
+            else if (_clock.Elapsed < UsersTimeout) await PrepareAsync(Scene.Users);
+            else throw new TimeoutException($"Node {node + 1} has no users after {UsersTimeout.TotalSeconds} s.");
+        }
+    }
+
     private async Task PrepareAsync(IEnumerable<(string Method, IMessage Request)> calls)
     {
         foreach (var (method, request) in calls) await CallAsNodeAsync(method, request);
     }
 
     /// <summary>Calls a method with a node's certificate, whose permissions no request can revoke.</summary>
-    private async Task<IMessage?> CallAsNodeAsync(string name, IMessage message)
+    private Task<IMessage?> CallAsNodeAsync(string name, IMessage message) => CallAsNodeAsync(name, message, node: 0);
+
+    private async Task<IMessage?> CallAsNodeAsync(string name, IMessage message, int node)
     {
         var method = (GrpcMethod)methods.Find(each => each.Name == name || each.Name == $"/kvstore.v1.{name}")!;
         var (fields, random) = (new Fields(), Random.Shared);
         ProtobufMessages.Collect(message, fields, random);
-        var (_, response, _) = await SendAsync(method, method.RequestOf([message]), 0, Identity.Node, fields, random);
+        var (_, response, _) =
+            await SendAsync(method, method.RequestOf([message]), node, Identity.Node, fields, random);
         return method.MessagesOf(response).FirstOrDefault();
     }
 
