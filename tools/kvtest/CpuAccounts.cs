@@ -4,26 +4,42 @@ namespace KvStore.TestRunner;
 
 /// <summary>
 /// Measures the CPU time of each part, because its duration depends on the parts beside it. Linux adds the time of a
-/// process to the parent that waits for it. Nobody waits for detached processes, such as the nodes of a local cluster
-/// and the compiler server, or for a test host that exits late. Processes are therefore also sampled, and count for the
-/// part that started them. Each method misses some time, so the greater result is reported. Thread-safe.
+/// process to the parent that waits for it. Nobody waits for detached processes, such as the nodes of a local cluster,
+/// or for a test host that exits late. Processes are therefore also sampled, and count for the part that started them.
+/// Each method misses some time, so the greater result is reported. The compiler server works for all builds, and can
+/// be older than the run, so it has its own account. Thread-safe.
 /// </summary>
 internal sealed class CpuAccounts : IDisposable
 {
     private const double TicksPerSecond = 100;
 
+    /// <summary>The Unix time and the machine's ticks at the start. It also marks the run's processes.</summary>
+    private const string StartVariable = "KV_RUN_START";
+
+    private static readonly string Self = $"{Environment.ProcessId}";
+
     private readonly string _runVariable;
-    private readonly long _machineAtStart = MachineTicks();
+    private readonly long[] _start;
     private readonly Dictionary<string, (string Part, long Waited, long Sampled)> _accounts = [];
+    private readonly Dictionary<string, long> _ticksBeforeRun = [];
     private readonly Timer _sampler;
     private long _waitedTicks = Stat.Of("self")!.WaitedTicks;
 
-    /// <param name="runVariable">An assignment that only the environments of this run's processes contain.</param>
-    public CpuAccounts(string runVariable)
+    public CpuAccounts()
     {
-        _runVariable = runVariable;
+        // .ci/run sets the variable and installs programs in this process, before it executes the scheduler.
+        var start = Environment.GetEnvironmentVariable(StartVariable);
+        if (start is not null) _accounts["setup"] = ("setup", _waitedTicks, 0);
+        start ??= $"{DateTimeOffset.UtcNow.ToUnixTimeSeconds()},{MachineTicks()}";
+        Environment.SetEnvironmentVariable(StartVariable, start);
+        (_runVariable, _start) = ($"{StartVariable}={start}", [.. start.Split(',').Select(Number)]);
         _sampler = new(_ => Sample(), null, TimeSpan.Zero, TimeSpan.FromSeconds(1));
     }
+
+    public TimeSpan Elapsed => DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeSeconds(_start[0]);
+
+    /// <summary>The CPU time of all processes since the start, including those that do not belong to the run.</summary>
+    public double MachineSeconds => (MachineTicks() - _start[1]) / TicksPerSecond;
 
     /// <summary>Call this as soon as the command of a part has exited.</summary>
     public void AddExited(string part)
@@ -35,18 +51,13 @@ internal sealed class CpuAccounts : IDisposable
         }
     }
 
-    public string Describe()
+    /// <summary>Until a part has exited, its time lacks the processes that exited between two samples.</summary>
+    public Dictionary<string, double> SecondsByPart()
     {
+        Sample();
         lock (_accounts)
-        {
-            var parts = _accounts.Values.GroupBy(account => account.Part)
-                .Select(part => (Name: part.Key,
-                    Seconds: Math.Max(part.Sum(each => each.Waited), part.Sum(each => each.Sampled)) / TicksPerSecond))
-                .OrderByDescending(part => part.Seconds).ToList();
-            var machine = (MachineTicks() - _machineAtStart) / TicksPerSecond;
-            return $"CPU seconds: {parts.Sum(part => part.Seconds):F0} of the machine's {machine:F0}. "
-                + string.Join(", ", parts.Select(part => $"{part.Name} {part.Seconds:F0}"));
-        }
+            return _accounts.Values.GroupBy(account => account.Part).ToDictionary(part => part.Key,
+                part => Math.Max(part.Sum(each => each.Waited), part.Sum(each => each.Sampled)) / TicksPerSecond);
     }
 
     public void Dispose() => _sampler.Dispose();
@@ -74,12 +85,19 @@ internal sealed class CpuAccounts : IDisposable
     {
         foreach (var process in new DirectoryInfo("/proc").EnumerateDirectories().Select(folder => folder.Name))
         {
-            if (!char.IsAsciiDigit(process[0]) || PartOf(process) is not { } part || Stat.Of(process) is not { } stat)
-                continue;
-            var isDetached = stat.Parent != $"{Environment.ProcessId}" && PartOf(stat.Parent) is null;
+            if (!char.IsAsciiDigit(process[0]) || process == Self) continue;
+            var part = PartOf(process);
+            var isCompiler = Read(process, "cmdline")?.Contains("/VBCSCompiler", StringComparison.Ordinal) == true;
+            if ((part is null && !isCompiler) || Stat.Of(process) is not { } stat) continue;
+            var isDetached = stat.Parent != Self && PartOf(stat.Parent) is null;
+            var key = $"{process} {stat.StartTime}";
             lock (_accounts)
-                _accounts[$"{process} {stat.StartTime}"] =
-                    (part, isDetached ? stat.OwnTicks + stat.WaitedTicks : 0, stat.OwnTicks);
+            {
+                _ticksBeforeRun.TryAdd(key, part is null ? stat.OwnTicks : 0);
+                _accounts[key] = isCompiler || part is null
+                    ? ("compiler", 0, stat.OwnTicks - _ticksBeforeRun[key])
+                    : (part, isDetached ? stat.OwnTicks + stat.WaitedTicks : 0, stat.OwnTicks);
+            }
         }
     }
 

@@ -21,14 +21,12 @@ internal sealed class Launcher : IDisposable
     private readonly TaskCompletionSource _terminated = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _signals;
     private volatile bool _interrupted;
-    private bool _machineIsBusy;
 
     public Launcher()
     {
         // The scripts share their packages in this folder. It also tells them that the solution is built.
         var shared = _directory.CreateSubdirectory("shared").FullName;
         Environment.SetEnvironmentVariable("KV_RUN_DIRECTORY", shared);
-        Cpu = new CpuAccounts($"KV_RUN_DIRECTORY={shared}");
         _signals =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt),
@@ -36,7 +34,10 @@ internal sealed class Launcher : IDisposable
         ];
     }
 
-    public CpuAccounts Cpu { get; }
+    public CpuAccounts Cpu { get; } = new();
+
+    /// <summary>Whether other programs leave no idle time, so that all commands have the same priority.</summary>
+    public bool MachineIsBusy { get; private set; }
 
     /// <summary>
     /// A lower priority lets a command fill the CPU time that the tests in real time leave idle. If other programs
@@ -46,9 +47,9 @@ internal sealed class Launcher : IDisposable
     {
         var probe = await RunAsync("idle-time", 0,
             ["bash", "-c", "LC_ALL=C TIMEFORMAT=%3U; time timeout 1 nice -n 10 sh -c 'while :; do :; done'"]);
-        _machineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
+        MachineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
             || cpuSeconds < 0.25;
-        if (!_machineIsBusy) return;
+        if (!MachineIsBusy) return;
         Console.WriteLine("The machine is busy, so all parts run at the same priority.");
         Environment.SetEnvironmentVariable("KV_LOAD_NICENESS", "3");
     }
@@ -59,7 +60,7 @@ internal sealed class Launcher : IDisposable
         if (_interrupted) throw new OperationCanceledException();
         var log = Path.Combine(_directory.FullName, $"{name}.log");
         var start = new ProcessStartInfo("bash",
-            ["-c", Wrapper, name, log, $"{(_machineIsBusy ? 0 : niceness)}", .. command]);
+            ["-c", Wrapper, name, log, $"{(MachineIsBusy ? 0 : niceness)}", .. command]);
         // This shows in /proc/PID/environ which part has started a process.
         start.Environment["KV_PART"] = name;
         var clock = Stopwatch.StartNew();

@@ -3,6 +3,8 @@ namespace KvStore.TestRunner;
 /// <summary>How a part uses the machine, which decides when it runs and at which priority.</summary>
 internal enum PartKind
 {
+    /// <summary>It is no test, and only has a budget. The schedule builds what its tests need.</summary>
+    Build,
     RealTimeProject,
     /// <summary>Its tests mostly wait, so it runs beside the other projects.</summary>
     WaitingProject,

@@ -1,32 +1,32 @@
 using KvStore.TestRunner;
 
-if (Selection.Parse(args) is not { } selection)
-{
-    Console.Error.WriteLine($"Invalid arguments: {string.Join(' ', args)}. Run tools/test --help for the usage.");
-    return 2;
-}
-var parts = Part.FindAll().Where(selection.Includes).ToLookup(part => part.Kind);
-if (parts.Count == 0)
-{
-    Console.Error.WriteLine($"No test project or script matches: {string.Join(' ', args)}");
-    return 2;
-}
-
-if (selection is { Mode: Mode.All, Words: [] })
-    Console.WriteLine("These long parts run only with --full or by name: "
-        + string.Join(' ', Part.FindAll().Where(part => part.IsLong).Select(part => part.Name)));
-
-selection.SetEnvironment();
-using var launcher = new Launcher();
-var report = new Report();
 try
 {
-    await new Schedule(selection, parts, launcher, report).RunAsync();
+    if (Selection.Parse(args) is not { } selection)
+        return Refuse($"Invalid arguments: {string.Join(' ', args)}. Run tools/test --help for the usage.");
+    var table = Part.ReadTable();
+    var parts = table.Where(selection.Requires).ToLookup(part => part.Kind);
+    if (parts.Count == 0) return Refuse($"No row of {Part.Table} matches: {string.Join(' ', args)}");
+
+    selection.SetEnvironment();
+    using var launcher = new Launcher();
+    var (report, turns) = (new Report(launcher.Cpu), new Turns(selection, table, launcher.Cpu));
+    await new Schedule(selection, parts, turns, launcher, report).RunAsync();
+    report.PrintCpuTimes(table);
+    return report.Finish(turns.Remaining);
+}
+catch (FormatException e)
+{
+    return Refuse(e.Message);
 }
 catch (OperationCanceledException)
 {
     Console.Error.WriteLine("The test run was interrupted.");
     return 130;
 }
-Console.WriteLine(launcher.Cpu.Describe());
-return report.Finish();
+
+static int Refuse(string reason)
+{
+    Console.Error.WriteLine(reason);
+    return 2;
+}

@@ -1,19 +1,17 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace KvStore.TestRunner;
 
 /// <summary>Prints the result of each part as soon as it ends, with the whole log if it failed.</summary>
-internal sealed class Report
+internal sealed class Report(CpuAccounts cpu)
 {
     private const int CauseLinesMax = 12, CauseLineLengthMax = 300;
 
     private readonly bool _forbidsSkipping = Environment.GetEnvironmentVariable("KVSTORE_REQUIRE_INTEROP") == "1";
-    private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<(string Name, Counts Counts, string[] Details)> _results = [];
 
-    private int Seconds => (int)_clock.Elapsed.TotalSeconds;
+    private int Seconds => (int)cpu.Elapsed.TotalSeconds;
 
     public void AddBuild(Outcome outcome)
     {
@@ -48,9 +46,27 @@ internal sealed class Report
             Add(outcome, new(Passed: 1, Skipped: skipped), "passed", notes);
     }
 
-    /// <summary>Prints the totals, and returns the exit code of the run.</summary>
-    public int Finish()
+    /// <summary>An exceeded budget is no failure, because CPU time depends on the host.</summary>
+    public void PrintCpuTimes(Part[] table)
     {
+        var (used, machine) = (cpu.SecondsByPart(), cpu.MachineSeconds);
+        Console.WriteLine($"{"CPU seconds",-30} {"used",6} {"budget",6}");
+        foreach (var part in table.Where(row => used.ContainsKey(row.Name)).OrderByDescending(row => used[row.Name]))
+        {
+            var seconds = Math.Round(used[part.Name]);
+            var remark = seconds > part.CpuSeconds ? "  over budget" : "";
+            Console.WriteLine($"{part.Name,-30} {seconds,6} {part.CpuSeconds,6}{remark}");
+        }
+        var sum = used.Values.Sum();
+        Console.WriteLine($"The parts used {sum:F0} CPU seconds, {sum / machine:0%} of the machine's {machine:F0}.");
+    }
+
+    /// <summary>Prints the totals, and returns the exit code of the run.</summary>
+    public int Finish(IReadOnlyList<Part> remaining)
+    {
+        if (remaining.Count > 0)
+            Console.WriteLine("These parts take turns, and did not run for lack of time: "
+                + string.Join(' ', remaining.Select(part => part.Name)));
         var passed = _results.Sum(result => result.Counts.Passed);
         var failed = _results.Sum(result => result.Counts.Failed);
         var failedParts = _results.Where(result => result.Counts.Failed > 0).ToList();

@@ -2,14 +2,18 @@ using System.Collections.Concurrent;
 
 namespace KvStore.TestRunner;
 
-/// <summary>Builds the solution, runs the test projects, and then runs the scripts.</summary>
-internal sealed class Schedule(Selection selection, ILookup<PartKind, Part> parts, Launcher launcher, Report report)
+/// <summary>
+/// Builds the solution, runs the test projects, and then runs the scripts. At most three lanes run parts in real time.
+/// The parts in virtual time have a low priority, and use the CPU time that those lanes leave idle.
+/// </summary>
+internal sealed class Schedule(Selection selection, ILookup<PartKind, Part> parts, Turns turns, Launcher launcher,
+    Report report)
 {
     private static readonly PartKind[] SharedByLanes =
         [PartKind.CompilingScript, PartKind.RealTimeScript, PartKind.FaultRun, PartKind.LateFaultRun];
 
     private readonly Dictionary<PartKind, ConcurrentQueue<Part>> _waiting =
-        SharedByLanes.ToDictionary(kind => kind, kind => new ConcurrentQueue<Part>(parts[kind]));
+        Enum.GetValues<PartKind>().ToDictionary(kind => kind, kind => new ConcurrentQueue<Part>(parts[kind]));
 
     public async Task RunAsync()
     {
@@ -28,55 +32,61 @@ internal sealed class Schedule(Selection selection, ILookup<PartKind, Part> part
 
     private async Task RunPartsAsync(Task<bool> programs)
     {
-        await Task.WhenAll(
-            RunEachAsync(PartKind.VirtualTimeProject, niceness: 5),
+        var virtualProjects = RunEachAsync(PartKind.VirtualTimeProject, niceness: 5);
+        var projects = Task.WhenAll(virtualProjects,
             RunEachAsync(PartKind.WaitingProject, niceness: 0),
             RunEachAsync(PartKind.RealTimeProject, niceness: 0));
-
-        var otherPrograms = BuildOtherProgramsAsync();
-        await Task.WhenAll(
-            RunSimulationsAsync(otherPrograms),
-            RunLaneAsync(PartKind.CompilingScript, programs, otherPrograms),
-            RunLaneAsync(PartKind.FaultRun, programs, otherPrograms),
-            RunLaneAsync(PartKind.RealTimeScript, programs, otherPrograms));
-
+        var otherPrograms = BuildOtherProgramsAsync(after: virtualProjects);
+        await Task.WhenAll(projects, RunSimulationsAsync(after: otherPrograms), RunLanesAsync());
+        // A part that did not fit beside the others may fit now, if they needed less time than their budgets.
+        await RunLanesAsync();
         if (await programs) await RunEachAsync(PartKind.LoneFaultRun, niceness: 0);
-    }
 
-    /// <summary>A lane that has finished its own kind of scripts takes scripts from the other lanes.</summary>
-    private async Task RunLaneAsync(PartKind own, Task<bool> programs, Task otherPrograms)
-    {
-        if (!await programs) return;
-        foreach (var kind in SharedByLanes.Prepend(own))
+        Task RunLanesAsync() => Task.WhenAll(RunLaneAsync(PartKind.CompilingScript), RunLaneAsync(PartKind.FaultRun),
+            RunLaneAsync(PartKind.RealTimeScript));
+
+        // A lane that has finished its own kind of scripts takes those of the other lanes, and then the optional ones.
+        async Task RunLaneAsync(PartKind own)
         {
-            if (kind == PartKind.LateFaultRun) await otherPrograms;
-            while (_waiting[kind].TryDequeue(out var part)) await RunPartAsync(part, niceness: 0);
+            await projects;
+            if (!await programs) return;
+            foreach (var kind in SharedByLanes.Prepend(own))
+            {
+                if (kind == PartKind.LateFaultRun) await otherPrograms;
+                await RunEachAsync(kind, niceness: 0);
+            }
+            while (turns.Take() is { } part) await RunPartAsync(part, niceness: 0);
         }
     }
 
-    private async Task RunSimulationsAsync(Task otherPrograms)
+    /// <summary>A simulation uses one core. Without priorities, a second would slow the parts in real time.</summary>
+    private async Task RunSimulationsAsync(Task after)
     {
-        await otherPrograms;
-        await RunEachAsync(PartKind.VirtualTimeScript, niceness: 15);
+        await after;
+        await Task.WhenAll(Enumerable.Range(0, launcher.MachineIsBusy ? 1 : 2)
+            .Select(_ => RunEachAsync(PartKind.VirtualTimeScript, niceness: 15)));
     }
 
-    private async Task BuildOtherProgramsAsync()
+    private async Task BuildOtherProgramsAsync(Task after)
     {
+        await after;
         // The scripts that need these programs repeat a failed build, so the run continues after a failure.
-        if (Runs("releases")) await BuildAsync("previous-release", niceness: 15, "build_previous_release");
-        if (Runs("planted-bugs")) await BuildAsync("planted-programs", niceness: 15, "build_planted_programs");
+        if (Runs("releases", "faults-upgrade"))
+            await BuildAsync("previous-release", niceness: 15, "build_previous_release");
+        if (Runs("planted-bugs", "stack")) await BuildAsync("planted-programs", niceness: 15, "build_planted_programs");
 
-        bool Runs(string name) => parts.SelectMany(kind => kind).Any(part => part.Name == name);
+        bool Runs(params string[] names) => parts.SelectMany(kind => kind).Any(part => names.Contains(part.Name));
     }
 
     private async Task RunEachAsync(PartKind kind, int niceness)
     {
-        foreach (var part in parts[kind]) await RunPartAsync(part, niceness);
+        while (_waiting[kind].TryDequeue(out var part)) await RunPartAsync(part, niceness);
     }
 
     private async Task RunPartAsync(Part part, int niceness)
     {
-        var outcome = await launcher.RunAsync(part.Name, niceness, part.Command);
+        var outcome = await launcher.RunAsync(part.Name, niceness, part.Command(selection.Mode));
+        turns.MarkFinished(part);
         if (part.IsProject) report.AddProject(outcome);
         else report.AddScript(outcome);
     }
