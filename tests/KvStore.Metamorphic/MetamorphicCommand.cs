@@ -8,7 +8,6 @@ namespace KvStore.Metamorphic;
 /// <summary>The command line of <c>tools/simulate metamorphic</c>.</summary>
 internal static class MetamorphicCommand
 {
-    private const int Passed = 0, Failed = 1, UsageError = 64;
     private const int PlantSeedsMax = 200;
 
     /// <summary>
@@ -26,12 +25,8 @@ internal static class MetamorphicCommand
         backup with restore, and compares the results.
         """;
 
-    private static readonly ToolCommand Line = new("metamorphic", Usage);
-    private static readonly Option<ulong>
-        RunsOption = Line.Number<ulong>("--runs", 10, 1, uint.MaxValue, "The number of seeds"),
-        FromOption = Line.Number<ulong>("--from", 1, 0, uint.MaxValue, "The first seed");
-    private static readonly Option<ulong?>
-        SeedOption = Line.OptionalNumber<ulong>("--seed", 0, uint.MaxValue, "Runs only this seed");
+    private static readonly SeedsCommand Command = new("metamorphic", Usage);
+    private static readonly ToolCommand Line = Command.Line;
     private static readonly Option<string?>
         PlantOption = Line.Text("--plant", "Enables a planted bug"),
         PlantsOption = Line.Choice<string?>("--plants", null, ["all"],
@@ -41,53 +36,28 @@ internal static class MetamorphicCommand
         UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and an upgrade from cluster version 4"),
         IndexesOption = Line.Flag("--indexes", "Adds secondary indexes to every seed instead of every fourth");
 
-    public static async Task<int> RunAsync(string[] words, TextWriter output, TextWriter errors)
+    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, parsed =>
     {
-        try
-        {
-            var parsed = Line.ParseOrThrow([.. words.Where(word => word != "--help")]);
-            if (words.Contains("--help"))
-            {
-                Line.WriteHelp(output);
-                return Passed;
-            }
-            if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
-                throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
-            if (parsed.GetValue(PlantsOption) is not null) return await FindPlantsAsync(output);
-            if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
-            return await RunSeedsAsync(parsed, output);
-        }
-        catch (UsageException e)
-        {
-            errors.WriteLine(e.Message);
-            return UsageError;
-        }
-    }
+        if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
+            throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
+        if (parsed.GetValue(PlantsOption) is not null) return FindPlantsAsync(Console.Out);
+        if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
+        return RunSeedsAsync(parsed, Console.Out);
+    });
 
-    private static async Task<int> RunSeedsAsync(ParseResult parsed, TextWriter output)
+    private static Task<bool> RunSeedsAsync(ParseResult parsed, TextWriter output)
     {
-        var only = parsed.GetValue(SeedOption);
-        var first = only ?? parsed.GetValue(FromOption);
-        var runs = only is null ? parsed.GetValue(RunsOption) : 1;
         var plant = parsed.GetValue(PlantOption) is { } name ? $" --plant {name}" : "";
         var (scenario, option) = parsed.GetValue(UpdatesOption) ? (Scenario.Updates, " --updates")
             : parsed.GetValue(IndexesOption) ? (Scenario.Indexes, " --indexes") : (default(Scenario?), "");
         var trace = parsed.GetValue(TraceOption) ? output : null;
-        var (coverage, failures) = (new Coverage(), 0UL);
-        for (var seed = first; seed < first + runs; seed++)
-        {
-            if (await Comparison.RunAsync(seed, scenario, coverage, trace) is not { } failure) continue;
-            failures++;
-            output.WriteLine($"seed {seed}, {failure}");
-            output.WriteLine($"  repeat with: tools/simulate metamorphic --seed {seed} --trace{option}{plant}");
-        }
-        coverage.WriteTo(output);
-        var seconds = Environment.CpuUsage.TotalTime.TotalSeconds;
-        output.WriteLine($"{runs - failures} of {runs} seeds passed in {seconds:F1} s of CPU time");
-        return failures == 0 ? Passed : Failed;
+        var coverage = new Coverage();
+        return SeedsCommand.RunSeedsAsync(Command.SeedsOf(parsed),
+            seed => $"metamorphic --seed {seed} --trace{option}{plant}",
+            seed => Comparison.RunAsync(seed, scenario, coverage, trace), _ => coverage.WriteTo(output));
     }
 
-    private static async Task<int> FindPlantsAsync(TextWriter output)
+    private static async Task<bool> FindPlantsAsync(TextWriter output)
     {
         var (bugs, found) = (Plants.All.Where(bug => bug.IsMetamorphic).ToList(), 0);
         foreach (var bug in bugs)
@@ -97,7 +67,7 @@ internal static class MetamorphicCommand
             output.WriteLine($"{bug.Name}: {finding ?? $"NOT FOUND in {PlantSeedsMax} seeds"}");
         }
         output.WriteLine($"{found} of {bugs.Count} planted bugs found");
-        return found > 0 && found == bugs.Count ? Passed : Failed;
+        return found > 0 && found == bugs.Count;
     }
 
     private static async Task<string?> FindAsync(PlantedBug bug)

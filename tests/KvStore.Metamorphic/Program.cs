@@ -5,12 +5,9 @@ using KvStore.Metamorphic.WholeStack;
 
 return await Task.Run(() => args switch
 {
-    ["contention", .. var options] =>
-        new SeedsCommand("contention", ContentionRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
-    ["failover", .. var options] =>
-        new SeedsCommand("failover", FailoverRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
-    ["lock-scope", .. var options] =>
-        new SeedsCommand("lock-scope", LockScopeRun.RunAsync).RunAsync(options, Console.Out, Console.Error),
-    ["stack", .. var options] => StackCommand.RunAsync(options, Console.Out, Console.Error),
-    _ => MetamorphicCommand.RunAsync(args, Console.Out, Console.Error),
+    ["contention", .. var options] => SeedsCommand.RunAsync("contention", options, ContentionRun.RunAsync),
+    ["failover", .. var options] => SeedsCommand.RunAsync("failover", options, FailoverRun.RunAsync),
+    ["lock-scope", .. var options] => SeedsCommand.RunAsync("lock-scope", options, LockScopeRun.RunAsync),
+    ["stack", .. var options] => StackCommand.RunAsync(options),
+    _ => MetamorphicCommand.RunAsync(args),
 });

@@ -9,6 +9,8 @@ namespace KvStore.Planting;
 public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDictionary<string, string> sources)
 {
     private const string Class = "global::KvStore.Simulation.Planting.Plants";
+    private const string StackSwitch =
+        "(global::System.AppContext.GetData(\"KvStore.Planted\") as global::System.Func<string, bool>)";
 
     /// <summary>
     /// Returns the text of each edited file, by path. The text contains the edits of all bugs at once, and each bug's
@@ -81,7 +83,7 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
         var number = catalogue.Bugs.ToList().FindIndex(bug => bug.Name == change.Owner);
         if (number < 0) return change.Text;
         return Switch().Replace(change.Text, catalogue.Bugs[number].Workload == "stack"
-            ? $"(global::System.AppContext.GetData(\"{change.Owner}\") is true)"
+            ? $"({StackSwitch}?.Invoke(\"{change.Owner}\") == true)"
             : string.Create(CultureInfo.InvariantCulture, $"{Class}.Has({number})"));
     }
 

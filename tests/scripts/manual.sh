@@ -73,7 +73,7 @@ options_exist() {
   case $1 in
     *[A-Z]*) return ;; # The command has a placeholder, such as FILE.
     # simulation.sh, stack.sh and fuzzing.sh run the short forms of these commands.
-    "tools/soak simulation"*|"tools/soak stack"|"tools/soak fuzz"*) return ;;
+    "tools/soak simulation"*|"tools/soak stack"*|"tools/soak fuzz"*) return ;;
     "tools/simulate metamorphic "[a-z]*) [ "${KV_TEST_SIZE:-}" = full ] || words+=(--runs 1) ;;
     tools/simulate\ metamorphic*|tools/simulate\ stack*) words+=(--help) ;; # With --help, the program still rejects unknown options.
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;

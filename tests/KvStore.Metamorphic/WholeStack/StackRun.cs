@@ -16,16 +16,6 @@ internal sealed class StackRun
     private const int Clients = 3;
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(4);
 
-    /// <summary>Consecutive seeds take these procedures in turn.</summary>
-    private static readonly (string Name, Func<StackWorld, Procedure> Create)[] Procedures =
-    [
-        ("none", world => new Procedure(world)), ("upgrade", world => new Upgrade(world)),
-        ("drain", world => new Drain(world)), ("add", world => new Addition(world)),
-        ("replace", world => new Replacement(world)), ("recover", world => new Recovery(world)),
-        ("restore", world => new Restore(world)), ("promote", world => new Standby(world, switchesOver: false)),
-        ("switchover", world => new Standby(world, switchesOver: true)), ("none", world => new Procedure(world)),
-    ];
-
     private readonly StackWorld _world;
     private readonly Procedure _procedure;
     private readonly List<Workload> _workloads;
@@ -35,10 +25,10 @@ internal sealed class StackRun
 
     public StackRun(ulong seed, TextWriter? trace)
     {
-        (_procedureName, var create) = Procedures[seed % (ulong)Procedures.Length];
+        (_procedureName, var create, var hasSpareNodes) = ProcedureList.Of(seed);
         var world = _world = new StackWorld(seed, new SimulationOptions
         {
-            Trace = trace, Upgrades = _procedureName == "upgrade", HasSpareNodes = _procedureName == "drain",
+            Trace = trace, Upgrades = _procedureName == "upgrade", HasSpareNodes = hasSpareNodes,
         });
         _procedure = create(world);
         List<Workload> all =

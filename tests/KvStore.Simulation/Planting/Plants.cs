@@ -23,8 +23,6 @@ public static class Plants
     {
         Array.Clear(InForce);
         foreach (var bug in bugs) InForce[bug.Number] = true;
-        // The SDK and the backup library cannot reference this class.
-        foreach (var bug in All.Where(bug => bug.IsInStack)) AppContext.SetData(bug.Name, InForce[bug.Number]);
     }
 
     /// <exception cref="ArgumentException">A name is unknown. The message lists the valid names.</exception>
