@@ -1,5 +1,7 @@
 using System.CommandLine;
+using KvStore.Metamorphic.Contention;
 using KvStore.Metamorphic.Failover;
+using KvStore.Simulation.CommandLine;
 using KvStore.Simulation.Planting;
 using KvStore.Tools;
 
@@ -8,18 +10,6 @@ namespace KvStore.Metamorphic;
 /// <summary>The command line of <c>tools/simulate metamorphic</c>.</summary>
 internal static class MetamorphicCommand
 {
-    private const int PlantSeedsMax = 200;
-
-    /// <summary>
-    /// For each planted bug, a seed that is known to detect it. The search tries that seed first, and falls back to
-    /// seeds 1 to <see cref="PlantSeedsMax"/> if it no longer detects the bug.
-    /// </summary>
-    private static readonly Dictionary<string, ulong> KnownSeeds = new()
-    {
-        ["expiry-leaves-index-entries"] = 1, ["compaction-not-exported"] = 2, ["snapshot-holds-not-split"] = 6,
-        ["retention-holds-not-restored"] = 11,
-    };
-
     private const string Usage = """
         Runs one seeded sequence of client commands twice, undisturbed and with splits, moves, merges, restarts and a
         backup with restore, and compares the results.
@@ -29,18 +19,28 @@ internal static class MetamorphicCommand
     private static readonly ToolCommand Line = Command.Line;
     private static readonly Option<string?>
         PlantOption = Line.Text("--plant", "Enables a planted bug"),
-        PlantsOption = Line.Choice<string?>("--plants", null, ["all"],
-            "With the value all, requires that each planted bug that names this test is found");
+        PlantsOption = Line.Text("--plants", "Requires that runs of gate.txt find these planted bugs: all, or NAME");
     private static readonly Option<bool>
+        RepinOption = Line.Flag("--repin", "With --plants, pins each bug to the run that has found it"),
         TraceOption = Line.Flag("--trace", "Prints every step and disturbance"),
         UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and an upgrade from cluster version 4"),
         IndexesOption = Line.Flag("--indexes", "Adds secondary indexes to every seed instead of every fourth");
 
-    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, parsed =>
+    public static Task<int> RunAsync(string[] words) => words switch
+    {
+        ["contention", .. var options] => SeedsCommand.RunAsync("contention", options, ContentionRun.RunAsync),
+        ["failover", .. var options] => SeedsCommand.RunAsync("failover", options, FailoverRun.RunAsync),
+        ["lock-scope", .. var options] => SeedsCommand.RunAsync("lock-scope", options, LockScopeRun.RunAsync),
+        ["--batch"] => Batch.RunAsync("tools/simulate metamorphic", RunAsync),
+        _ => CompareAsync(words),
+    };
+
+    private static Task<int> CompareAsync(string[] words) => Command.RunAsync(words, parsed =>
     {
         if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
             throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
-        if (parsed.GetValue(PlantsOption) is not null) return FindPlantsAsync(Console.Out);
+        if (parsed.GetValue(PlantsOption) is { } names)
+            return PlantCommand.CheckAsync(names, parsed.GetValue(RepinOption), bug => bug.IsMetamorphic, RunAsync);
         if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
         return RunSeedsAsync(parsed, Console.Out);
     });
@@ -55,51 +55,5 @@ internal static class MetamorphicCommand
         return SeedsCommand.RunSeedsAsync(Command.SeedsOf(parsed),
             seed => $"metamorphic --seed {seed} --trace{option}{plant}",
             seed => Comparison.RunAsync(seed, scenario, coverage, trace), _ => coverage.WriteTo(output));
-    }
-
-    private static async Task<bool> FindPlantsAsync(TextWriter output)
-    {
-        var (bugs, found) = (Plants.All.Where(bug => bug.IsMetamorphic).ToList(), 0);
-        foreach (var bug in bugs)
-        {
-            var finding = await FindAsync(bug);
-            if (finding is not null) found++;
-            output.WriteLine($"{bug.Name}: {finding ?? $"NOT FOUND in {PlantSeedsMax} seeds"}");
-        }
-        output.WriteLine($"{found} of {bugs.Count} planted bugs found");
-        return found > 0 && found == bugs.Count;
-    }
-
-    private static async Task<string?> FindAsync(PlantedBug bug)
-    {
-        var known = KnownSeeds.GetValueOrDefault(bug.Name, 1UL);
-        foreach (var seed in Enumerable.Range(1, PlantSeedsMax).Select(each => (ulong)each).Prepend(known).Distinct())
-        {
-            Plants.Set(bug);
-            var failure = await FindFailureAsync(bug, seed);
-            Plants.Set();
-            if (failure is null) continue;
-            // A seed that also fails without the planted bug does not prove that the bug is detected.
-            if ((seed == known && !PlantPins.ConfirmsKnownSeeds) || await FindFailureAsync(bug, seed) is null)
-                return $"found at seed {seed}, {failure}";
-        }
-        return null;
-    }
-
-    /// <summary>Runs the scenario that suits the bug's name, and returns its failure or null.</summary>
-    private static async Task<string?> FindFailureAsync(PlantedBug bug, ulong seed)
-    {
-        var scenario = bug.Name.Contains("index", StringComparison.Ordinal) ? Scenario.Indexes : Scenario.Standard;
-        if (!bug.Name.Contains("forward", StringComparison.Ordinal))
-            return await Comparison.RunAsync(seed, scenario, new Coverage(), trace: null);
-        try
-        {
-            await FailoverRun.RunAsync(seed);
-            return null;
-        }
-        catch (ViolationException e)
-        {
-            return e.Message;
-        }
     }
 }

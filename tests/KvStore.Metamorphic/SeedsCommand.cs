@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Simulation.Planting;
 using KvStore.Tools;
 
 namespace KvStore.Metamorphic;
@@ -30,19 +31,27 @@ internal sealed class SeedsCommand
     public static Task<int> RunAsync(string name, string[] words, Func<ulong, Task<string>> run)
     {
         var command = new SeedsCommand(name);
-        return command.RunAsync(words, parsed => RunSeedsAsync(command.SeedsOf(parsed),
-            seed => $"metamorphic {name} --seed {seed}", async seed =>
+        var plantOption = command.Line.Text("--plant", "Enables a planted bug");
+        return command.RunAsync(words, parsed =>
+        {
+            var plant = parsed.GetValue(plantOption);
+            if (plant is not null) Plants.Set(PlantCommand.Parse(plant));
+            return RunSeedsAsync(command.SeedsOf(parsed),
+                seed => $"metamorphic {name} --seed {seed}{(plant is null ? "" : $" --plant {plant}")}", RunSeedAsync);
+        });
+
+        async Task<string?> RunSeedAsync(ulong seed)
+        {
+            try
             {
-                try
-                {
-                    Console.WriteLine($"seed {seed}, {await run(seed)}");
-                    return null;
-                }
-                catch (Exception e)
-                {
-                    return e is ViolationException ? e.Message : e.ToString();
-                }
-            }));
+                Console.WriteLine($"seed {seed}, {await run(seed)}");
+                return null;
+            }
+            catch (Exception e)
+            {
+                return e is ViolationException ? e.Message : e.ToString();
+            }
+        }
     }
 
     /// <summary>Runs all seeds, also after a failure, and returns whether they have passed.</summary>

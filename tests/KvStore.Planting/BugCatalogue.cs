@@ -62,11 +62,12 @@ public sealed partial class BugCatalogue
         var name = heading.Groups["name"].Value;
         if (_bugs.Any(bug => bug.Name == name)) throw new EditException($"{name}: two bugs have this name");
         var row = int.Parse(heading.Groups["row"].Value, CultureInfo.InvariantCulture);
-        var workload = heading.Groups["workload"] is { Success: true, Value: var only } ? only : null;
-        _bugs.Add(new PlantedBug(name, row, workload, heading.Groups["what"].Value));
+        var foundBy = heading.Groups["by"] is { Success: true, Value: var only } ? only : null;
+        _bugs.Add(new PlantedBug(name, row, foundBy, heading.Groups["what"].Value));
         return name;
     }
 
-    [GeneratedRegex(@"^(?<name>[a-z][a-z-]*) \((?<row>\d+)(, (?<workload>[a-z-]+))?\): (?<what>.+)$")]
+    [GeneratedRegex(
+        @"^(?<name>[a-z][a-z-]*) \((?<row>\d+)(, (?<by>metamorphic|stack|processes))?\): (?<what>.+)$")]
     private static partial Regex Heading();
 }

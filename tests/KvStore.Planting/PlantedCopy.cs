@@ -69,9 +69,9 @@ public sealed class PlantedCopy(string root)
 
     private static string Literal(PlantedBug bug, int number)
     {
-        var workload = bug.Workload is { } name ? $"\"{name}\"" : "null";
+        var foundBy = bug.FoundBy is { } name ? $"\"{name}\"" : "null";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"new({number}, \"{bug.Name}\", {bug.Row}, {workload}, \"{bug.What}\")");
+            $"new({number}, \"{bug.Name}\", {bug.Row}, {foundBy}, \"{bug.What}\")");
     }
 }

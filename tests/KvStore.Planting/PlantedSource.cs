@@ -82,7 +82,7 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
     {
         var number = catalogue.Bugs.ToList().FindIndex(bug => bug.Name == change.Owner);
         if (number < 0) return change.Text;
-        return Switch().Replace(change.Text, catalogue.Bugs[number].Workload == "stack"
+        return Switch().Replace(change.Text, catalogue.Bugs[number].FoundBy == "stack"
             ? $"({StackSwitch}?.Invoke(\"{change.Owner}\") == true)"
             : string.Create(CultureInfo.InvariantCulture, $"{Class}.Has({number})"));
     }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Checks that each planted bug is detected by the run that is known to expose it.
-# With KV_TEST_SIZE=full, each of these runs is repeated without its bug, and must then pass.
+# Checks that each planted bug is found by a run that simulation.sh or stack.sh makes.
+# usage: tests/scripts/planted-bugs.sh [--repin]    --repin also rewrites the pins, which name those runs
 set -euo pipefail
-"$(dirname "$0")/../../tools/simulate" --plants pinned
-"$(dirname "$0")/../../tools/simulate" metamorphic --plants all
-"$(dirname "$0")/../../tools/simulate" stack --plants all --from 10 --runs 100
+cd "$(dirname "$0")/../.."
+tools/simulate --plants all "$@"
+tools/simulate metamorphic --plants all "$@"
+tools/simulate stack --plants all "$@"

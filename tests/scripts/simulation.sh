@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# Runs the simulator with every workload under faults. The fixed seeds must reach the coverage counts at the end of
+# Makes the simulator's and the metamorphic test's runs in gate.txt, which must reach the coverage counts at the end of
 # this file. Further seeds derive from the commit, so that each commit explores new schedules.
 # usage: tests/scripts/simulation.sh [long]    tools/soak simulation runs the long form, with 24 times the seeds
 cd "$(dirname "$0")/../.." || exit 1
 . tools/lib.sh
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-factor=1 failed=0 runs=() further_runs=() seed=$(commit_seed)
+gate=tests/KvStore.Simulation/gate.txt factor=1 failed=0 runs=() seed=$(commit_seed)
+# These runs do not add to the coverage counts.
+mapfile -t further_runs < <(grep '^--' $gate | grep -v '^--runs ')
 [ "${KV_TEST_SIZE:-}" != full ] || factor=3
 [ "${1:-}" != long ] || factor=24
 
@@ -42,47 +44,7 @@ require() {
     '$0 ~ pattern { sum += $1 } END { least = amount * factor; print "= " sum + 0 " " name "; at least " least " are required"; exit sum < least }' "$log" || failed=1
 }
 
-simulate 3 --from 1
-simulate 2 --from 1000001 --one-machine
-# Bank transfers by many clients give the most commits per CPU second.
-simulate 1 --from 101 --seconds 10 --workload cross-bank --clients 96
-# Replicas move all the time, and disks are lost and replaced meanwhile.
-simulate 2 --spare-nodes --workload counter --clients 2
-simulate 1 --seconds 15 --workload cross
-simulate 1 --from 51 --seconds 15 --workload cross --spare-nodes
-simulate 4 --move-ranges --seconds 20
-simulate 1 --move-ranges --from 21 --seconds 15 --workload cross --clients 28
-simulate 1 --move-ranges --from 41 --seconds 20 --workload watch --clients 6
-simulate 1 --move-ranges --from 61 --seconds 20 --workload late-requests
-simulate 1 --move-ranges --seconds 20 --workload idempotency-keys
-simulate 1 --move-ranges --seconds 20 --workload large-results
-simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
-simulate 1 --move-ranges --seconds 15 --workload load --clients 4
-simulate 2 --seconds 20 --workload reclaim --clients 4
-simulate 1 --move-ranges --paged-index --from 11 --seconds 15 --workload reclaim --clients 4
-simulate 2 --seconds 15 --workload compression --clients 4 --faults crash-at-disk-operation,bit-flip,disk-full
-simulate 1 --from 11 --seconds 15 --workload compression,reclaim --clients 4
-simulate 2 --seconds 15 --workload etcd --clients 4
-simulate 2 --seconds 20 --workload lease --faults cut-between-leaders
-simulate 1 --seconds 15 --workload watch-progress --clients 4
-simulate 1 --move-ranges --seconds 15 --workload standby --clients 2
-simulate 1 --move-ranges --seconds 15 --workload standby-indexes --clients 1
-simulate 2 --move-ranges --seconds 10 --faults memory,kill
-simulate 1 --forward --move-ranges --seconds 15 --workload register,counter
-simulate 2 --paged-index --from 201 --seconds 40
-simulate 2 --paged-index --move-ranges --from 211 --seconds 15
-simulate 2 --encryption --from 301 --seconds 30 --clients 4
-simulate 1 --encryption --paged-index --from 311 --seconds 15 --workload compression --clients 4 --faults power,crash-at-disk-operation,damage,bit-flip
-simulate 3 --mixed-settings --from 401 --seconds 20 --clients 4
-simulate 1 --mixed-settings --move-ranges --from 411 --seconds 15 --workload cross-bank
-simulate 2 --regions --move-ranges --from 81 --seconds 15
-simulate 2 --policies --from 91 --seconds 15 --clients 4
-simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
-simulate 1 --upgrade --seconds 15 --workload updates
-simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
-simulate 1 --seconds 15 --workload indexes
-simulate 1 --upgrade --move-ranges --from 2 --seconds 20 --workload indexes
-simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload cross-bank
+while read -r _ count options; do simulate "$count" "$options"; done < <(grep '^--runs ' $gate)
 if ((factor > 1)); then
   simulate 4 --from 2001
   simulate 5 --from 1002001 --one-machine
@@ -92,10 +54,11 @@ if ((factor > 1)); then
 fi
 run_batch "${runs[@]}" >>"$log" || failed=1
 run_batch "${further_runs[@]}" || failed=1
-# Only the long form runs the metamorphic test without --updates, because KvStore.Simulation.Tests covers its first
-# seeds.
-[ "${1:-}" != long ] || tools/simulate metamorphic --runs 1000 >>"$log" 2>&1 || failed=1
-tools/simulate metamorphic --updates --runs $((factor == 1 ? 1 : 8 * factor)) >>"$log" 2>&1 || failed=1
+{
+  sed -n 's/^metamorphic //p' $gate
+  ((factor == 1)) || echo "--updates --runs $((8 * factor))"
+  [ "${1:-}" != long ] || echo --runs 1000
+} | tools/simulate metamorphic --batch 2>&1 || failed=1
 cat "$log"
 hours=0.4 commits=1000
 ((factor == 1)) || hours=0.7 commits=2400

@@ -45,9 +45,9 @@ internal static class SimulateCommand
             "Simulates a cluster, or one Raft group of a kind: " + string.Join(", ", RandomFaults.Kinds.Keys)),
         PlantOption = Line.Text("--plant", "Enables a planted bug; an unknown name lists all"),
         PlantsOption = Line.Text("--plants",
-            "Searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds); "
-            + "--world restricts the search, and --seconds limits it per bug (default: 120)");
+            "Requires that runs of gate.txt find these planted bugs: all, or NAME[,NAME]");
     private static readonly Option<bool>
+        RepinOption = Line.Flag("--repin", "With --plants, pins each bug to the run that has found it"),
         TraceOption = Line.Flag("--trace", "Prints a readable log of every event of one seed"),
         ShrinkOption = Line.Flag("--shrink", "Minimizes a failing seed: less time, fewer faults and fewer clients"),
         OneMachineOption = Line.Flag("--one-machine", "Gives all nodes the address of one machine"),
@@ -76,6 +76,8 @@ internal static class SimulateCommand
     private static IReadOnlyList<string> WorkloadNames =>
         [.. WorkloadList.Names, MembershipRun.Name, QuorumLossRun.Name];
 
+    public static Task<int> RunAsync(string[] args) => Task.FromResult(Run(args, Console.Out, Console.Error));
+
     public static int Run(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
     {
         try
@@ -100,7 +102,7 @@ internal static class SimulateCommand
             throw new UsageException(
                 "--plant: this build has no planted bugs; tools/simulate --plant builds one that has");
         if (parsed.GetValue(LargeClusterOption)) return RunLargeCluster(parsed, output);
-        if (parsed.GetValue(PlantsOption) is { } names) return RunPlants(names, parsed, output);
+        if (parsed.GetValue(PlantsOption) is { } names) return CheckPlants(names, parsed);
         if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
         if (parsed.GetValue(WorldOption) is { } kind && kind != Whole) return RunGroups(kind, parsed, output);
         var options = OptionsOf(parsed, output);
@@ -134,13 +136,10 @@ internal static class SimulateCommand
             PhaseTime = parsed.GetValue(SecondsOption) is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
         }.Run() ? SimulationVerdict.Passed : SimulationVerdict.Stuck;
 
-    private static SimulationVerdict RunPlants(string names, ParseResult parsed, TextWriter output)
-    {
-        if (names == "pinned") return PlantPins.Verify(output);
-        TimeSpan? limit = AtMost(parsed, SecondsOption, 10_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
-        var bugs = names == "all" ? PlantCommand.Simulated : PlantCommand.Parse(names);
-        return PlantCommand.Search(bugs, limit, parsed.GetValue(WorldOption), output);
-    }
+    /// <summary>Every run is synchronous, so the task is complete when it is returned.</summary>
+    private static SimulationVerdict CheckPlants(string names, ParseResult parsed) =>
+        PlantCommand.CheckAsync(names, parsed.GetValue(RepinOption), static bug => bug.IsInCore, RunAsync)
+            .GetAwaiter().GetResult() ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
 
     private static SimulationVerdict RunGroups(string kind, ParseResult parsed, TextWriter output)
     {

@@ -1,46 +1,33 @@
-using System.Globalization;
-
 namespace KvStore.Simulation.Planting;
 
-/// <summary>
-/// Implements <c>--plants</c>, which prints for each planted bug the check that found it, the seed and the search time.
-/// </summary>
+/// <summary>Implements <c>--plant</c> and <c>--plants</c> for the simulator and the metamorphic test.</summary>
 internal static class PlantCommand
 {
-    private static readonly TimeSpan LimitDefault = TimeSpan.FromMinutes(2);
+    private const int ExcerptLength = 160;
 
-    /// <summary>
-    /// The planted bugs that the simulator must find. The rest need the metamorphic test, the stack simulation or
-    /// a fault run on real processes.
-    /// </summary>
-    public static IReadOnlyList<PlantedBug> Simulated =>
-        [.. Plants.All.Where(bug => !bug.IsMetamorphic && !bug.IsInStack && !bug.NeedsProcesses)];
-
-    public static SimulationVerdict Search(IReadOnlyList<PlantedBug> bugs, TimeSpan? limit, string? world,
-        TextWriter output)
+    /// <summary>Runs the <see cref="PinCheck"/>, and returns whether it has passed.</summary>
+    /// <param name="names">The bugs to check, or "all".</param>
+    /// <param name="repins">Whether to rewrite the pins afterwards.</param>
+    /// <param name="isOwn">Whether it is this program's job to find a bug.</param>
+    /// <param name="main">The program, which writes to the console and returns its exit code.</param>
+    public static async Task<bool> CheckAsync(string names, bool repins, Func<PlantedBug, bool> isOwn,
+        Func<string[], Task<int>> main)
     {
-        var missing = 0;
-        foreach (var bug in bugs)
+        var gate = Gate.Read();
+        var bugs = names == "all" ? [.. Plants.All.Where(isOwn)] : Parse(names);
+        if (bugs.FirstOrDefault(bug => !isOwn(bug)) is { } foreign)
+            throw new UsageException($"--plants {foreign.Name}: another test finds this bug");
+        var check = new PinCheck(gate, (bug, run) => FindAsync(bug, run, main), Console.Out)
         {
-            var found = PlantSearch.Search(bug, limit ?? LimitDefault, world);
-            if (found is null) missing++;
-            output.WriteLine(found is null ? $"| {bug.Row} | `{bug.Name}` | {bug.What} | not found | | |" : Row(found));
-            output.Flush();
-        }
-        output.WriteLine($"{bugs.Count - missing} of {bugs.Count} planted bugs found");
-        return missing == 0 ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
-    }
-
-    /// <summary>
-    /// Formats one row: the bug's kind, name and description, the simulation scenario and seed, the check, and the CPU
-    /// time.
-    /// </summary>
-    public static string Row(PlantFinding found)
-    {
-        var (bug, world, seed, check, message, time) = found;
-        return string.Create(CultureInfo.InvariantCulture,
-            $"| {bug.Row} | `{bug.Name}` | {bug.What} | {world} {seed} | {check} | {time.TotalSeconds:F1} s | "
-            + $"{Short(message)}");
+            ReportsAllMisses = repins,
+        };
+        var hasPassed = await check.RunAsync(bugs);
+        if (!repins) return hasPassed;
+        foreach (var removed in gate.Pins.Keys.Except(Plants.All.Select(bug => bug.Name)).ToList())
+            gate.Pins.Remove(removed);
+        gate.WritePins();
+        foreach (var run in gate.UnpinnedSeeds) Console.WriteLine($"= No pin names this line of gate.txt: {run}");
+        return hasPassed;
     }
 
     /// <exception cref="UsageException">A name is not known.</exception>
@@ -56,9 +43,27 @@ internal static class PlantCommand
         }
     }
 
-    private static string Short(string message)
+    /// <summary>Makes the run through the program's command line, exactly as the gate does.</summary>
+    private static async Task<string?> FindAsync(PlantedBug bug, GateRun run, Func<string[], Task<int>> main)
     {
-        var line = message.ReplaceLineEndings(" ");
-        return line.Length <= 160 ? line : line[..160];
+        var console = Console.Out;
+        using var printed = new StringWriter();
+        Console.SetOut(printed);
+        Plants.Set(bug);
+        try
+        {
+            return (SimulationVerdict)await main(run.Arguments) switch
+            {
+                SimulationVerdict.Passed => null,
+                SimulationVerdict.Wrong or SimulationVerdict.Stuck =>
+                    string.Concat(printed.ToString().TakeWhile(each => !char.IsControl(each)).Take(ExcerptLength)),
+                _ => throw new UsageException($"{Gate.RunsFile} has an invalid run: {run}"),
+            };
+        }
+        finally
+        {
+            Plants.Set();
+            Console.SetOut(console);
+        }
     }
 }
