@@ -12,10 +12,12 @@ namespace KvStore.Node;
 public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory RecordStores, ITimeSource Time,
     ITransport Transport, IWorkerHost Workers, ILoggerFactory Loggers, ulong Seed)
 {
+#pragma warning disable RS0030 // A simulator replaces this default.
     /// <summary>
     /// The wall clock. It timestamps writes for continuous backups, and no other decision depends on it.
     /// </summary>
     internal Func<DateTimeOffset> WallClock { get; init; } = TimeProvider.System.GetUtcNow;
+#pragma warning restore RS0030
 
     /// <summary>An optional observer of the entries that replicas log and apply.</summary>
     internal Replicas.IReplicaObserver? Observer { get; init; }

@@ -26,7 +26,9 @@ internal sealed class GradualDeletion
     public GradualDeletion(ulong freeBytesMin, Action pause) =>
         (_freeBytesMin, _pause, _waitingFiles) = (freeBytesMin, pause, new(Start));
 
+#pragma warning disable RS0030 // Only real files are deleted gradually.
     public static GradualDeletion Shared { get; } = new(4UL << 30, static () => Thread.Sleep(millisecondsTimeout: 5));
+#pragma warning restore RS0030
 
     /// <summary>Takes ownership of the descriptor. Closing it frees all the space that the file still has.</summary>
     public void Release(LibcHandle unlinked)

@@ -74,7 +74,9 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
     {
         try
         {
+#pragma warning disable RS0030 // FASTER never runs in a simulation.
             await _committing.WaitAsync(timeout).ConfigureAwait(false);
+#pragma warning restore RS0030
         }
         catch (Exception e)
         {

@@ -31,8 +31,10 @@ public sealed record FasterOptions
     public RecordCache? Cache { get; init; }
     /// <summary>The time after which an unfinished checkpoint counts as failed.</summary>
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
+#pragma warning disable RS0030 // FASTER never runs in a simulation.
     /// <summary>Pauses a step of log compaction between two batches of records. The default sleeps for 1 ms.</summary>
     internal Action Rest { get; init; } = static () => Thread.Sleep(1);
+#pragma warning restore RS0030
     /// <summary>Copies of these options share the cache, so a node has only one.</summary>
     internal LogBlockCache Blocks { get; } = new();
 }

@@ -20,7 +20,9 @@ internal sealed class PageWriteQueue
     /// </summary>
     public event Action? Quiet;
 
+#pragma warning disable RS0030 // Only FASTER writes pages, and it never runs in a simulation.
     public PageWriteThrottle Pace { get; init; } = new(TimeProvider.System, Thread.Sleep);
+#pragma warning restore RS0030
 
     public void WriteHeld() => Quiet?.Invoke();
 
