@@ -16,6 +16,12 @@ internal sealed class KillNemesis : INemesis
             < 8 => context.Some(context.Majority),
             _ => context.Some(context.Nodes),
         };
+        await KillAsync(context, victims);
+        if (context.PacesKills) await context.OutlastRestartAsync(victims);
+    }
+
+    private async Task KillAsync(NemesisContext context, int[] victims)
+    {
         using var claim = await context.ClaimAsync(victims);
         if (context.IsOver) return;
         var leaderless =

@@ -41,6 +41,12 @@ internal sealed class NemesisContext(ProcessCluster cluster, LeaderFinder leader
     /// <inheritdoc cref="Workloads.IWorkload.PickCut"/>
     public Func<Random, string?> PickCut { get; init; } = _ => null;
 
+    /// <summary>
+    /// Whether the run needs progress between its kills. Kills at fixed times would prevent that on a busy machine,
+    /// where they hit nodes that are still starting.
+    /// </summary>
+    public bool PacesKills { get; init; }
+
     public FaultLog Log => log;
 
     /// <summary>This nemesis's own random number generator, derived from the run's seed.</summary>
@@ -69,6 +75,17 @@ internal sealed class NemesisContext(ProcessCluster cluster, LeaderFinder leader
             // random numbers here would change which faults a given seed produces.
             await Task.Delay(SettlePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>Waits until the restarted nodes respond, and then for as long again.</summary>
+    public async Task OutlastRestartAsync(int[] nodes)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        foreach (var node in nodes)
+            while (!IsOver && await leaders.StatusAsync(node, TimeSpan.FromSeconds(1)) is null)
+                await Task.Delay(SettlePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(TimeProvider.System.GetElapsedTime(began), stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Returns the given number of distinct random nodes.</summary>

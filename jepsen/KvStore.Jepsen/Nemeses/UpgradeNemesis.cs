@@ -15,7 +15,6 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StepTimeMax = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan MoveUnderFaultsMax = TimeSpan.FromSeconds(20);
 
     /// <summary>The errors of a node that finds a newer cluster version in its checkpoint or in its log.</summary>
     private static readonly string[] VersionErrors =
@@ -106,18 +105,20 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
             async () => await context.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1)) is not null);
     }
 
-    /// <summary>Lets the clients and the other nemeses work on the current mix of releases.</summary>
+    /// <summary>
+    /// Lets the clients and the other nemeses work on the current mix of releases. Under their faults, the running
+    /// moves must end, and one move must succeed.
+    /// </summary>
     private async Task RunCurrentStageAsync(NemesisContext context)
     {
         var before = await MapAsync(context);
         await context.HoldAsync(1, 3);
-        if (!others.Any(nemesis => nemesis is MoveNemesis) || await WithinAsync(MoveUnderFaultsMax, IsDoneAsync))
-            return;
-        // On a busy machine, the nodes can be killed faster than they start, so that no move ever completes.
-        using var withoutFaults = await context.ClaimAsync([.. Enumerable.Range(0, context.Nodes)]);
-        await UntilAsync("no range is split, moved or merged", IsDoneAsync);
-
-        async Task<bool> IsDoneAsync() => context.IsOver || HasMoved(await MapAsync(context));
+        if (!others.Any(nemesis => nemesis is MoveNemesis)) return;
+        var running = await RunningMovesAsync(context);
+        await UntilAsync("a split, move or merge does not end",
+            async () => context.IsOver || !running.Intersect(await RunningMovesAsync(context)).Any());
+        await UntilAsync("no range is split, moved or merged",
+            async () => context.IsOver || HasMoved(await MapAsync(context)));
 
         bool HasMoved(KvClusterMap map) => map.Revision > before.Revision && map.Ranges.Any(
             range => range.Epoch > 1 && before.Ranges.All(old => (old.Id, old.Epoch) != (range.Id, range.Epoch)));
@@ -136,14 +137,20 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
         }
     }
 
-    private static async Task<KvClusterMap> MapAsync(NemesisContext context)
+    private static Task<KvClusterMap> MapAsync(NemesisContext context) =>
+        RetryAsync(() => context.Client.Cluster.MapAsync());
+
+    private static async Task<ulong[]> RunningMovesAsync(NemesisContext context) =>
+        [.. (await RetryAsync(() => context.Client.Cluster.GetBalanceAsync())).HandOffs.Select(move => move.Id)];
+
+    private static async Task<T> RetryAsync<T>(Func<Task<T>> call)
     {
         var began = TimeProvider.System.GetTimestamp();
         while (true)
         {
             try
             {
-                return await context.Client.Cluster.MapAsync();
+                return await call();
             }
             catch (KvException e) when (e.IsTransient && TimeProvider.System.GetElapsedTime(began) < StepTimeMax)
             {
@@ -154,17 +161,11 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
 
     private static async Task UntilAsync(string failure, Func<Task<bool>> condition)
     {
-        if (!await WithinAsync(StepTimeMax, condition)) throw new TimeoutException(failure);
-    }
-
-    private static async Task<bool> WithinAsync(TimeSpan limit, Func<Task<bool>> condition)
-    {
         var began = TimeProvider.System.GetTimestamp();
         while (!await condition())
         {
-            if (TimeProvider.System.GetElapsedTime(began) > limit) return false;
+            if (TimeProvider.System.GetElapsedTime(began) > StepTimeMax) throw new TimeoutException(failure);
             await Task.Delay(Pause);
         }
-        return true;
     }
 }

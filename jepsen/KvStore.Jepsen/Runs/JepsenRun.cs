@@ -136,6 +136,7 @@ internal sealed class JepsenRun
                     new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token)
                 {
                     KeepsHistory = _workload.NeedsHistory, PickCut = _workload.PickCut,
+                    PacesKills = _nemeses.Exists(n => n is UpgradeNemesis),
                 })));
         try
         {
