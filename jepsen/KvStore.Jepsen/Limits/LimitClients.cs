@@ -27,21 +27,21 @@ internal sealed class LimitClients : IAsyncDisposable
 
     /// <param name="apis">The names of the APIs to test, or null for all.</param>
     /// <exception cref="UsageException">There is no such API.</exception>
-    public LimitClients(ProcessCluster cluster, LimitSizes sizes, string[]? apis)
+    public LimitClients(ProcessCluster cluster, LimitSizes sizes, LimitNodes nodes, string[]? apis)
     {
-        (_endpoints, Sizes) = (cluster.Endpoints, sizes);
+        (_endpoints, Sizes, Nodes) = (cluster.Endpoints, sizes, nodes);
         Sdk = KvClient.Create(_endpoints, new KvClientOptions { Timeout = TimeSpan.FromSeconds(60) });
-        Channel = Connect(node: 1);
-        (Apis, ApisWithoutRetries) = (Select(Channel, AttemptsMax), Select(Connect(node: 1, attemptsMax: 1), 1));
+        Channel = Connect(nodes.Called);
+        (Apis, ApisWithoutRetries) = (Select(Channel, AttemptsMax), Select(Connect(nodes.Called, attemptsMax: 1), 1));
 
         SelectedApis Select(GrpcChannel channel, int attemptsMax)
         {
             _httpClients.Add(new(new TransientRetries(attemptsMax, Backoff)) { Timeout = Timeout.InfiniteTimeSpan });
-            return new(NodeApis.Of(cluster.Nodes[0].Ports, channel, _httpClients[^1], Sdk), apis);
+            return new(NodeApis.Of(cluster.Nodes[nodes.Called - 1].Ports, channel, _httpClients[^1], Sdk), apis);
         }
     }
 
-    /// <summary>The APIs of node 1.</summary>
+    /// <summary>The APIs of the called node.</summary>
     public SelectedApis Apis { get; }
 
     /// <summary>The same APIs, for requests that are so expensive that they may never meet their deadline.</summary>
@@ -49,9 +49,11 @@ internal sealed class LimitClients : IAsyncDisposable
 
     public LimitSizes Sizes { get; }
 
+    public LimitNodes Nodes { get; }
+
     public KvClient Sdk { get; }
 
-    /// <summary>A connection to node 1.</summary>
+    /// <summary>A connection to the called node.</summary>
     public GrpcChannel Channel { get; }
 
     public Kv.KvClient Kv => new(Channel);

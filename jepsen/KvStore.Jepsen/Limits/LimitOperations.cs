@@ -9,12 +9,8 @@ namespace KvStore.Jepsen.Limits;
 /// The administrative operations, such as reseeding replicas and moving a range, that must still succeed when the
 /// cluster is filled to its limits.
 /// </summary>
-internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, string directory)
+internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, ulong copyNode, string directory)
 {
-    /// <summary>
-    /// The node whose replicas are reseeded. The clients' open streams are connected to the other nodes.
-    /// </summary>
-    public const int CopyNode = 3;
     private ulong _range, _home, _other;
 
     /// <summary>
@@ -36,14 +32,15 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         await MoveAsync(_home);
     }
 
-    /// <summary>Reseeds all replicas of <see cref="CopyNode"/>, and waits until the new replicas are voters.</summary>
+    /// <summary>Reseeds all replicas of one node, and waits until the new replicas are voters.</summary>
     public async Task CopyAsync()
     {
         var copies = new Dictionary<ulong, ulong>();
         foreach (var group in (await client.Cluster.MapAsync()).Groups)
-            copies[group.Id] = await client.Cluster.ReseedReplicaAsync(CopyNode, group.Id);
+            copies[group.Id] = await client.Cluster.ReseedReplicaAsync(copyNode, group.Id);
         while ((await client.Cluster.MapAsync()).Groups.Any(group => group.Wanted.Count > 0 || !group.Replicas.Any(
-            replica => replica is { Node: CopyNode, Kind: KvReplicaKind.Voter } && replica.Id >= copies[group.Id])))
+            replica => replica.Node == copyNode && replica.Kind == KvReplicaKind.Voter
+                && replica.Id >= copies[group.Id])))
             await Task.Delay(100);
     }
 
@@ -62,7 +59,7 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
     public async Task LeadFromCopiesAsync()
     {
         foreach (var group in (await client.Cluster.MapAsync()).Groups)
-            await client.Cluster.TransferLeadershipAsync(group.Id, CopyNode);
+            await client.Cluster.TransferLeadershipAsync(group.Id, copyNode);
     }
 
     public Task<long> CountKeysAsync() => client.CountAsync(KvRange.All);

@@ -49,7 +49,7 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
         // A move stores a second copy of the range, so a node that is out of memory may refuse it like any other write.
         await StepAsync("  move", () => TryWithinMemoryAsync(operations.MoveThereAndBackAsync));
         await StepAsync("  backup", operations.BackUpAsync);
-        await StepAsync("  restart", () => RestartAsync([cluster.Nodes[LimitOperations.CopyNode - 1]]));
+        await StepAsync("  restart", () => RestartAsync([cluster.Nodes[clients.Nodes.Copied - 1]]));
         await StepAsync("  check", () => CheckAsync(keys));
     }
 

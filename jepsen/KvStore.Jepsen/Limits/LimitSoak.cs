@@ -12,7 +12,8 @@ namespace KvStore.Jepsen.Limits;
 internal static class LimitSoak
 {
     public const string Usage =
-        "soak limits [--size full|small] [--memory enough|short] [--api all|NAME,…] [--only all|NAME,…] [--every N]";
+        "soak limits [--size full|small] [--memory enough|short] [--api all|NAME,…] [--only all|NAME,…] [--every N] "
+        + "[--seed N]";
 
     private static readonly ToolCommand Line = new("limits");
     private static readonly Option<string?>
@@ -23,9 +24,7 @@ internal static class LimitSoak
         ServerOption = Line.Text("--server"),
         DirectoryOption = Line.Text("--directory");
     private static readonly Option<int?> EveryOption = Line.OptionalNumber("--every", 1, 100);
-
-    // The suite passes --seed to every command, but this command makes no random choices.
-    static LimitSoak() => Line.Text("--seed");
+    private static readonly Option<int?> SeedOption = Line.OptionalNumber("--seed", 0, int.MaxValue);
 
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
@@ -39,6 +38,9 @@ internal static class LimitSoak
         };
         var apis = parsed.GetValue(ApiOption) is { } names and not "all" ? names.Split(',') : null;
         var (server, began, peaks) = (parsed.Server(ServerOption), Stopwatch.GetTimestamp(), new List<string>());
+        var seed = parsed.GetValue(SeedOption) ?? (Environment.TickCount & int.MaxValue);
+        var nodes = LimitNodes.Of(seed);
+        output.WriteLine($"Seed {seed}: the calls go to node {nodes.Called}");
         foreach (var round in rounds)
         {
             var limits = Choose(parsed.GetValue(OnlyOption) ?? (round == LimitSizes.Full ? "all" : null), round);
@@ -50,8 +52,9 @@ internal static class LimitSoak
             await using var cluster = await ProcessCluster.StartAsync(
                 new() { Server = server, Directory = directory, Environment = round.ToEnvironment() },
                 cancellationToken);
-            await using var clients = new LimitClients(cluster, round, apis);
-            var run = new LimitRound(cluster, clients, new(cluster, clients.Sdk, directory), output, cancellationToken);
+            await using var clients = new LimitClients(cluster, round, nodes, apis);
+            var operations = new LimitOperations(cluster, clients.Sdk, (ulong)nodes.Copied, directory);
+            var run = new LimitRound(cluster, clients, operations, output, cancellationToken);
             try
             {
                 await run.RunAsync(limits, round.IsShortOfMemory ? limits.Count : every);

@@ -4,6 +4,7 @@ using KvStore.Node.Indexes;
 using KvStore.Server.Configuration;
 using KvStore.Server.Http;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Requests;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Expiry;
@@ -99,6 +100,7 @@ public sealed class LimitsPageTests
         yield return ("Value of a lock claim or election leader",
             $"{Count(LockLimits.ValueBytesMax)} bytes", Invalid);
         yield return ("Waiting claims per lock", Count(LockLimits.WaitingMax), Exhausted);
+        yield return ("Wait of a lock request", $"{CallTimeLimit.Max.Days} days", "The wait is shortened.");
         yield return ("Size of all locks per group", Size(LockLimits.TableBytesMax), Exhausted);
         yield return ("Watches per stream",
             $"{Count(WatchStream.WatchesMax)}, or {Count(node.WatchesMax / 2)} through the etcd API", Exhausted);
@@ -121,6 +123,7 @@ public sealed class LimitsPageTests
             $"{HttpApi.BodyBytesMax(settings) >> 20} MiB, or twice `ValueBytesMax` if that is more; "
             + $"{JsonInput.DepthMax} levels of JSON; 32 KiB each of URL and headers",
             "The request is refused with 413, 400, 414 or 431.");
+        yield return ("Size of a gRPC error", "4 KiB of status and trailer", "The error is [shortened](errors.md).");
         yield return ("Idempotency keys and their results per group",
             $"half of `SessionMebibytesMax`, each for {NamedSessions.TimeToLiveMicroseconds / 1_000_000} s", Exhausted);
         yield return ("Results over 1 KiB of idempotency keys per group", "an eighth of `SessionMebibytesMax`",

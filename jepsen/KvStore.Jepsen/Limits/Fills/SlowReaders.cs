@@ -6,12 +6,12 @@ using static KvStore.Jepsen.Limits.LimitClients;
 namespace KvStore.Jepsen.Limits.Fills;
 
 /// <summary>
-/// Connects clients to node 2 that do not read their responses, and produces more watch events than the node may queue.
+/// Connects clients that do not read their responses, and produces more watch events than the node may queue.
 /// The clients stay connected for the rest of the round.
 /// </summary>
 internal sealed class SlowReaders : ILimit
 {
-    private const int Node = 2, Events = 4, Lists = 20;
+    private const int Events = 4, Lists = 20;
 
     public async Task FillAsync(LimitClients clients)
     {
@@ -39,7 +39,7 @@ internal sealed class SlowReaders : ILimit
     private static async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> OpenAsync(LimitClients clients,
         WatchRequest watch)
     {
-        var stream = new Watch.WatchClient(clients.Connect(Node)).Watch();
+        var stream = new Watch.WatchClient(clients.Connect(clients.Nodes.Stalled)).Watch();
         await stream.RequestStream.WriteAsync(watch);
         return stream;
     }
@@ -75,7 +75,7 @@ internal sealed class SlowReaders : ILimit
         string method, IMessage request)
     {
         var bytes = Marshallers.Create<byte[]>(each => each, each => each);
-        var call = clients.Connect(Node).CreateCallInvoker().AsyncDuplexStreamingCall(
+        var call = clients.Connect(clients.Nodes.Stalled).CreateCallInvoker().AsyncDuplexStreamingCall(
             new Method<byte[], byte[]>(MethodType.DuplexStreaming, service, method, bytes, bytes), null, default);
         await call.RequestStream.WriteAsync(request.ToByteArray());
         return call.RequestStream;

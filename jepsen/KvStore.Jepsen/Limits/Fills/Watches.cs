@@ -6,7 +6,7 @@ using static KvStore.Jepsen.Limits.Refusals;
 namespace KvStore.Jepsen.Limits.Fills;
 
 /// <summary>
-/// Reaches the watch limits of an etcd stream, of a native stream and of node 1. The streams stay open afterwards, but
+/// Reaches the watch limits of an etcd stream, of a native stream and of a node. The streams stay open afterwards, but
 /// are not read.
 /// </summary>
 internal sealed class Watches : ILimit
@@ -24,12 +24,12 @@ internal sealed class Watches : ILimit
     }
 
     private static Task OpenStreamAsync(LimitClients clients, int watches) => OpenAsync(
-        new Watch.WatchClient(clients.Connect(node: 1)).Watch(), watches,
+        new Watch.WatchClient(clients.Connect(clients.Nodes.Called)).Watch(), watches,
         i => new() { Create = new() { WatchId = (ulong)i + 1, Keyspace = EtcdKeyspace, Key = Key($"watched/{i}") } },
         response => response.Updates.Where(update => update.Bookmark is null).Select(update => update.Ended?.Error));
 
     private static Task OpenEtcdStreamAsync(LimitClients clients, int watches) => OpenAsync(
-        new Etcd.V3.Watch.WatchClient(clients.Connect(node: 1)).Watch(), watches,
+        new Etcd.V3.Watch.WatchClient(clients.Connect(clients.Nodes.Called)).Watch(), watches,
         i => new() { CreateRequest = new() { Key = Key($"watched/{i}") } },
         response => [response.Canceled ? new Error { Message = response.CancelReason } : null]);
 
