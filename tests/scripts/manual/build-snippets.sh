@@ -40,6 +40,14 @@ internal static class Context
     public static readonly KvClient client = new("http://127.0.0.1:7101");
     public static readonly HostApplicationBuilder builder = Host.CreateApplicationBuilder();
     public static Task SaveAsync(string token) => Task.FromResult(token);
+
+    // The JIT compiler needs 0.4 s of CPU time for a first TLS connection, which beside other tests can outlast the
+    // default ConnectTimeout. This connection uses a certificate, so the example still waits for the password hash.
+    public static async Task WarmUpAsync() => await (await KvClient.ConnectAsync("127.0.0.1:7101", new KvClientOptions
+    {
+        AuthorityFile = ".kvstore/certs/ca.crt", CertificateFile = ".kvstore/certs/client-kvctl.crt",
+        KeyFile = ".kvstore/certs/client-kvctl.key", ConnectTimeout = TimeSpan.FromMinutes(1),
+    })).DisposeAsync();
 }
 END
 cd "$root"
@@ -76,6 +84,6 @@ done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
 # The first snippet of docs/start/client.md and the snippets that sign in run only when an argument selects them,
 # because they need the cluster state that their pages prepare.
-{ echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
+{ echo "if (args is [\"first-program\"]) { $first return; }"; echo "if (args is [\"as-user\"]) { await WarmUpAsync(); $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
 cd "$1"
 build_together snippets.csproj >log 2>&1 || { grep -E 'error' log | sort -u; exit 1; }
