@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An idle node must use less than 150 MB of memory, and an idle three-node cluster less than 450 MB. That cluster
-# must take at most 100 MB of disk, and each further idle group at most 3 MiB of memory.
+# must take at most 100 MB of disk, and each further idle group at most 3 MiB of memory and little heap.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -35,3 +35,8 @@ for number in $(seq $groups); do "$kvctl" keyspace create "etcd$number" --etcd -
 growth=$(($(resident_of 1) - before))
 echo "$groups etcd keyspaces: $growth MB more on node 1"
 [ "$growth" -le $((3 * groups)) ]
+
+# Arrays that were never written are not resident, but they count against the heap limit. The garbage collector enforces
+# this limit of 192 MiB exactly, so a node whose groups keep 8 MiB of the heap each cannot start.
+DOTNET_GCHeapHardLimit=0xC000000 "$kvctl" local restart 1 --directory "$directory" >/dev/null
+echo "node 1 restarts with a heap of 192 MiB"

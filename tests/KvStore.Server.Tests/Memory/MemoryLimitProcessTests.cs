@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
@@ -44,32 +45,47 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
         if (_client is not null) await _client.DisposeAsync();
     }
 
+    /// <summary>
+    /// No put sends its last byte until one has been refused. A node that does not count such requests therefore
+    /// fails this test, however fast it would store them.
+    /// </summary>
     [LinuxFact("the memory figures in /proc")]
     public async Task A_burst_of_puts_below_64_KiB_stays_within_the_limit()
     {
         var value = ByteString.CopyFrom(new byte[60_000]);
-        var stored = await Task.WhenAll(Enumerable.Range(0, 200).Select(async connection =>
+        var refused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var burst = Task.WhenAll(Enumerable.Range(0, 200).Select(async connection =>
         {
-            using var channel = EtcdNode.Dial(_home.Endpoint);
-            var kv = new Protocol.V1.Kv.KvClient(channel);
-            return await Task.WhenAll(Enumerable.Range(0, 20).Select(i => TryPutAsync(kv, $"{connection}/{i}")));
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patiently.Limit };
+            return await Task.WhenAll(Enumerable.Range(0, 20).Select(i => TryPutAsync(http, $"{connection}/{i}")));
         }));
 
-        Assert.Contains(true, stored.SelectMany(each => each));
-        await ReportAsync($"after {stored.Sum(each => each.Count(isStored => isStored))} puts");
+        await Patiently.UntilAsync(() => refused.Task.IsCompleted || burst.IsCompleted, "a put is refused");
+        var stored = (await burst).Sum(each => each.Count(isStored => isStored));
+        Assert.True(refused.Task.IsCompleted, "The node has refused no put.");
+        Assert.NotEqual(0, stored);
+        await ReportAsync($"after {stored} puts");
 
-        async Task<bool> TryPutAsync(Protocol.V1.Kv.KvClient kv, string key)
+        async Task<bool> TryPutAsync(HttpClient http, string key)
         {
+            var began = Stopwatch.GetTimestamp();
+            using var request = GrpcContent.Request($"{_home.Endpoint}/kvstore.v1.Kv/Put",
+                new Protocol.V1.PutRequest { Key = ByteString.CopyFromUtf8(key), Value = value }, 1, refused.Task);
             try
             {
-                await kv.PutAsync(new() { Key = ByteString.CopyFromUtf8(key), Value = value },
-                    deadline: DateTime.UtcNow + Patiently.Limit);
-                return true;
+                using var response = await http.SendAsync(request);
+                var status = Enum.Parse<StatusCode>(response.Headers.Concat(response.TrailingHeaders)
+                    .Single(header => header.Key == "grpc-status").Value.Single());
+                if (status == StatusCode.OK) return true;
+                Assert.Equal(StatusCode.ResourceExhausted, status);
+                refused.TrySetResult();
+                return false;
             }
-            catch (RpcException refusal) when (refusal.StatusCode == StatusCode.ResourceExhausted
-                || refusal.Status.DebugException is HttpRequestException or IOException)
+            catch (Exception e) when (e is HttpRequestException or TaskCanceledException { InnerException: null }
+                && Stopwatch.GetElapsedTime(began) >= TimeSpan.FromSeconds(5))
             {
-                // The node also resets a call whose request arrives too slowly, which happens on a busy machine.
+                // On a busy machine, the node resets a request that takes 10 s. Kestrel also closes a connection on
+                // which data of a refused request still arrives after 5 s.
                 return false;
             }
         }

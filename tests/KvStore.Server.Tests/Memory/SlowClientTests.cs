@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -71,15 +70,10 @@ public sealed class SlowClientTests : IAsyncLifetime
     /// </summary>
     private async Task StallAsync(ulong node, string method, IMessage message, int withheldBytes = 0)
     {
-        var frame = (byte[])[0, 0, 0, 0, 0, .. message.ToByteArray()];
-        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), frame.Length - 5);
         var staysOpen = withheldBytes > 0 || message is SessionRequest or WatchRequest or Etcd3.WatchRequest;
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"{_nodes.Endpoints[(int)node - 1]}/{method}")
-        {
-            Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new GrpcContent(frame.AsMemory(..^withheldBytes), staysOpen),
-        };
+        using var request = GrpcContent.Request($"{_nodes.Endpoints[(int)node - 1]}/{method}", message, withheldBytes,
+            staysOpen ? new TaskCompletionSource().Task : Task.CompletedTask);
         using var closed = new CancellationTokenSource();
         var sending = http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, closed.Token);
         await CountedAsync(node, method);
@@ -99,30 +93,4 @@ public sealed class SlowClientTests : IAsyncLifetime
         MemoryOf(node).CallBytes - MemoryOf(node).Clients.BytesOf(ClientMemoryKind.LongCalls);
 
     private MemoryPressure MemoryOf(ulong node) => _nodes.Server(node).Node!.Memory;
-
-    private sealed class GrpcContent : HttpContent
-    {
-        private readonly ReadOnlyMemory<byte> _bytes;
-        private readonly bool _staysOpen;
-
-        public GrpcContent(ReadOnlyMemory<byte> bytes, bool staysOpen) =>
-            (_bytes, _staysOpen, Headers.ContentType) = (bytes, staysOpen, new("application/grpc"));
-
-        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
-            SerializeToStreamAsync(stream, context, CancellationToken.None);
-
-        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context,
-            CancellationToken cancellationToken)
-        {
-            await stream.WriteAsync(_bytes, cancellationToken);
-            await stream.FlushAsync(cancellationToken);
-            if (_staysOpen) await Task.Delay(Timeout.Infinite, cancellationToken);
-        }
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = 0;
-            return false;
-        }
-    }
 }
