@@ -56,6 +56,16 @@ internal static partial class Log
     [LoggerMessage(61, LogLevel.Information, "Index {Name} is ready, but reading it has failed with {Error}")]
     public static partial void IndexNotRead(ILogger logger, string name, string error);
 
+    [LoggerMessage(10, LogLevel.Debug, "A watch in group {Group} fails over from node {From} to node {To}")]
+    public static partial void WatchFailsOver(ILogger logger, ulong group, ulong from, ulong to);
+
+    [LoggerMessage(11, LogLevel.Debug, "A watch in group {Group} has moved from node {From} to the better node {To}")]
+    public static partial void WatchMoved(ILogger logger, ulong group, ulong from, ulong to);
+
+    [LoggerMessage(12, LogLevel.Debug,
+        "A watch leaves {Address} after {Silence} without an update; its bookmark interval is {BookmarkMs} ms")]
+    public static partial void WatchIsSilent(ILogger logger, string address, TimeSpan silence, uint bookmarkMs);
+
     [LoggerMessage(40, LogLevel.Warning, "Updating {Name} failed and will be retried: {Reason}")]
     public static partial void RecipeRetry(ILogger logger, string name, string reason);
 

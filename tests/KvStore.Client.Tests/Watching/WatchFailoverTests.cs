@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Threading.Channels;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.Watching;
 
@@ -27,15 +29,62 @@ public sealed class WatchFailoverTests
         }
     }
 
+    /// <summary>The second endpoint establishes the watch, so the count of attempts starts again there.</summary>
+    [Fact]
+    public async Task A_relayed_watch_does_not_return_to_the_endpoint_that_has_just_failed()
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        var (asked, node) = (new ConcurrentQueue<string>(), cluster.Addresses[1]);
+        string[] endpoints = ["127.0.0.1:1", "127.0.0.1:2"];
+        await using var client = new KvClient(endpoints, new() { Timeout = Patiently.Limit },
+            address => new InterceptedChannel($"http://{node}", new RefusedWatches(address, asked, accepted: 2)));
+        await client.Cluster.MapAsync();
+        foreach (var endpoint in endpoints) client.Dispatcher.Connections.To(endpoint).Reachability.MarkAnswered();
+        client.Dispatcher.Connections.To(node).Reachability.ExpectResponse();
+        client.Dispatcher.Connections.To(node).Reachability.TryMarkStalled();
+
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            async () => await client.WatchAsync(KvRange.Prefix("a")).FirstAsync());
+
+        Assert.Equal([.. endpoints, endpoints[0]], asked.Select(address => new Uri(address).Authority));
+    }
+
     /// <summary>Fails the first stream with a transient error, and the second one with a permanent error.</summary>
-    private sealed class RefusedWatches(string address, ConcurrentQueue<string> asked) : Interceptor
+    /// <param name="accepted">The number of a stream that is not refused.</param>
+    private sealed class RefusedWatches(string address, ConcurrentQueue<string> asked, int accepted = 0) : Interceptor
     {
         public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation)
         {
             asked.Enqueue(address);
+            if (asked.Count == accepted && new EndedWatch() is var stream)
+                return new((IClientStreamWriter<TRequest>)(object)stream, (IAsyncStreamReader<TResponse>)(object)stream,
+                    Task.FromResult(Metadata.Empty), () => default, () => [], () => { });
             throw new RpcException(new(asked.Count == 1 ? StatusCode.Unavailable : StatusCode.InvalidArgument, ""));
         }
+    }
+
+    /// <summary>Establishes a watch, and ends it with a transient error.</summary>
+    private sealed class EndedWatch : IClientStreamWriter<WatchRequest>, IAsyncStreamReader<WatchResponse>
+    {
+        private readonly Channel<WatchResponse> _responses = Channel.CreateUnbounded<WatchResponse>();
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public WatchResponse Current { get; private set; } = new();
+
+        public async Task WriteAsync(WatchRequest message)
+        {
+            if (message.Create is not { WatchId: var id }) return;
+            WatchUpdate[] updates =
+                [new() { WatchId = id, Header = new(), Created = new() }, new() { WatchId = id, Ended = new() }];
+            await _responses.Writer.WriteAsync(new() { Updates = { updates } });
+        }
+
+        public Task CompleteAsync() => Task.CompletedTask;
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            (Current = await _responses.Reader.ReadAsync(cancellationToken)) is not null;
     }
 }

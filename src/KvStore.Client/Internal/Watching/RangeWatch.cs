@@ -23,8 +23,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// <summary>False until a watch without a start revision is established.</summary>
     private bool _hasRevision = revision is not null;
     private bool _followsFailure;
-    /// <summary>The node that the next attempt avoids because the last attempt has failed there, or 0.</summary>
-    private ulong _failedNode;
+    /// <summary>The place that the next attempt avoids because the last attempt has failed there.</summary>
+    private WatchRoute? _failedAt;
     /// <summary>Whether other parts watch keys of the same range, as they do after a merge.</summary>
     private bool _sharesRange;
     /// <summary>The last buffered item, if it is a bookmark.</summary>
@@ -208,18 +208,24 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             session.Parts.Split(this,
                 new RangeWatch(session, dispatcher, rest, _hasRevision ? Revision : null) { IsInitial = IsOpening });
         }
-        var place = PlaceOf(route, attempts, _failedNode);
-        _failedNode = 0;
+        var place = PlaceOf(route, attempts, _failedAt);
+        if (_failedAt is not null && place is not null)
+            Log.WatchFailsOver(dispatcher.Log, route.Group.GroupId, _failedAt.Node, place.Node);
+        _failedAt = null;
         return place;
     }
 
-    private WatchRoute? PlaceOf(RangeRoute route, int attempts, ulong avoidedNode = 0)
+    private WatchRoute? PlaceOf(RangeRoute route, int attempts, WatchRoute? avoided = null)
     {
         var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
         // The first choice is the leader, which can also be the next replica in the ranking.
-        for (var skipped = 1; skipped <= 2 && node == avoidedNode && node != 0; skipped++)
+        for (var skipped = 1; skipped <= 2 && node == avoided?.Node && node != 0; skipped++)
             node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + skipped);
-        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
+        var next = dispatcher.Paths.To(route.Group, node, attempts);
+        // Choosing another replica does not help if the endpoint that relays the watch has failed.
+        if (next is { IsForwarded: true } relay && relay.Connection == avoided?.Connection)
+            next = dispatcher.Paths.To(route.Group, node, attempts + 1);
+        return next is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
@@ -233,9 +239,11 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             {
                 var outcome = await AwaitOutcomeAsync(attempt, cancellationToken).ConfigureAwait(false);
                 if (outcome.Failure?.Code is ErrorCode.Unavailable or ErrorCode.DeadlineExceeded)
-                    _failedNode = attempt.Place.Node;
+                    _failedAt = attempt.Place;
                 if (outcome.Successor is null) return outcome;
                 Ambient.Sometimes("a watch moves to a better replica");
+                Log.WatchMoved(dispatcher.Log, attempt.Place.Route.Group.GroupId, attempt.Place.Node,
+                    outcome.Successor.Place.Node);
                 attempt = attempt.Close()!;
             }
         }
@@ -270,6 +278,8 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
                 var silence = new Failure(ErrorCode.Unavailable,
                     $"{attempt.Place.Connection.Address}: the watch received no update for "
                     + $"{FailureTranslation.Seconds(limit)}");
+                Log.WatchIsSilent(dispatcher.Log, attempt.Place.Connection.Address,
+                    session.Time.GetElapsedTime(attempt.HeardAt), attempt.BookmarkMilliseconds);
                 attempt.CloseSilentRelay(limit, silence);
                 return new WatchOutcome(silence);
             }
