@@ -7,7 +7,8 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
 tools/simulate stack | tee "$log"
-if grep -rhoP --include='*.cs' 'Ambient\.Sometimes\("\K[^"]+' src | grep -vxFf <(sed -n 's/^reached [0-9]* times: //p' "$log"); then
+if grep -rhoP --include='*.cs' 'Ambient\.Sometimes\("\K[^"]+' src tests/KvStore.Metamorphic |
+  grep -vxFf <(sed -n 's/^reached [0-9]* times: //p' "$log"); then
   echo "No seed has reached the branches above. Extend the workloads or faults in tests/KvStore.Metamorphic/WholeStack."
   exit 1
 fi

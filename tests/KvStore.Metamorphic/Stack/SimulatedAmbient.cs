@@ -12,6 +12,8 @@ internal static class SimulatedAmbient
     /// <summary>How often each branch that <c>Ambient.Sometimes</c> marks has run in this process.</summary>
     public static SortedDictionary<string, int> Reached { get; } = new(StringComparer.Ordinal);
 
+    public static void Sometimes(string name) => Reached[name] = Reached.GetValueOrDefault(name) + 1;
+
     /// <summary>Starts a run. The first call must precede every use of the SDK, the server and kvctl.</summary>
     /// <param name="time">Its timestamps must count ticks of <see cref="TimeSpan"/>.</param>
     public static void Install(TimeProvider time, ulong seed)
@@ -20,8 +22,7 @@ internal static class SimulatedAmbient
         (Time.Target, Random.Target) = (time, new Random((int)(seed ^ (seed >> 32))));
         AppContext.SetData("KvStore.Ambient.Time", Time);
         AppContext.SetData("KvStore.Ambient.Random", Random);
-        AppContext.SetData("KvStore.Ambient.Sometimes",
-            new Action<string>(static name => Reached[name] = Reached.GetValueOrDefault(name) + 1));
+        AppContext.SetData("KvStore.Ambient.Sometimes", new Action<string>(Sometimes));
         foreach (var assembly in AppDomain.CurrentDomain.GetAssemblies())
         {
             if (assembly.GetType("KvStore.Shared.Clocks.Ambient") is { } copy

@@ -35,11 +35,15 @@ internal sealed class StackRun
         [
             new Registers(world), new Counters(world), new Bank(world), new Watches(world), new Leases(world),
             new Locks(world), new Queues(world), new Indexes(world), new RangeMoves(world), new Keyspaces(world),
-            new NewClients(world),
+            new NewClients(world), new PlainCalls(world), new Overviews(world),
         ];
         if (_procedureName == "switchover") all.RemoveAll(workload => !workload.SurvivesSwitchover);
         var random = VirtualRandom.Stream(seed, "workloads");
-        _workloads = [.. all.OrderBy(_ => random.Next()).Take(2 + random.Next(4))];
+        _workloads = [.. all.OrderBy(_ => random.Next()).Take(3 + random.Next(3))];
+        // Watches have the most ways to fail over, above all while their ranges change. Overviews cost little.
+        var watches = _workloads.Exists(each => each is Watches) || random.Chance(25);
+        _workloads =
+            [.. _workloads.Union(all.Where(each => each is Overviews || (watches && each is Watches or RangeMoves)))];
     }
 
     public TimeSpan Simulated => _world.Now;
@@ -110,11 +114,12 @@ internal sealed class StackRun
     {
         var isBehindProxy = _world.Random.Chance(25);
         var options = new KvClientOptions { Transport = _world.Random.Chance(30) ? KvTransport.Unary : default };
+        var name = $"client {number} ({options.Transport}{(isBehindProxy ? ", proxy" : "")})";
+        options.LoggerFactory = new WatchFailoverCheck(_world, name);
         var sites = new[] { _world.Primary, _procedure.Serving }.Distinct();
         var client = KvClient.Create(sites.Select(site => site.Endpoints(isBehindProxy)),
-            _world.Attach(options, _world.Application, isBehindProxy));
-        return new Caller(_world, client, $"client {number} ({options.Transport}{(isBehindProxy ? ", proxy" : "")})",
-            isBehindProxy ? ProgressCheck.ProxyBound : ProgressCheck.CallBound);
+            _world.Attach(options, _world.Application, isBehindProxy, _world.Random.Chance(50) ? number % 3 : null));
+        return new Caller(_world, client, name, isBehindProxy ? ProgressCheck.ProxyBound : ProgressCheck.CallBound);
     }
 
     private async Task RepeatAsync(Workload workload, Caller caller)

@@ -3,29 +3,56 @@ using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
-/// <summary>Creates, fills and drops keyspaces. A keyspace must not inherit the keys of an earlier namesake.</summary>
+/// <summary>
+/// Creates, fills and drops keyspaces. A keyspace must inherit neither the keys nor the lock scope of an earlier
+/// namesake, whichever client uses it.
+/// </summary>
 internal sealed class Keyspaces(StackWorld world) : Workload(world)
 {
     private readonly Dictionary<Caller, string> _names = [];
+    /// <summary>The keyspaces whose drop has been requested, and may take effect at any time.</summary>
+    private readonly HashSet<ulong> _doomed = [];
+    /// <summary>This client only takes locks, so it rarely has a reason to refresh its cluster map.</summary>
+    private Caller? _tenant;
 
-    public override Task PrepareAsync(Caller caller) => Task.FromResult(_names[caller] = $"tenant-{_names.Count}");
+    public override Task PrepareAsync(Caller caller)
+    {
+        _names[caller] = $"tenant-{_names.Count}";
+        _tenant ??= new Caller(World, World.Connect(World.Primary), "the tenant", ProgressCheck.CallBound);
+        return Task.CompletedTask;
+    }
 
     public override async Task StepAsync(Caller caller)
     {
         await World.PassUpToAsync(3);
         var (client, name) = (caller.Client, _names[caller]);
-        if (await caller.TryAsync($"create {name}",
-                () => client.Keyspaces.CreateAsync(name, new() { IfNotExists = true }), IsDropped)
+        var options = new KvKeyspaceOptions { IfNotExists = true, OwnLocks = World.Random.Chance(50) };
+        if (await caller.TryAsync($"create {name}", () => client.Keyspaces.CreateAsync(name, options), IsDropped)
             is not { IsDone: true, Value: var created })
             return;
+        if (!_doomed.Contains(created.Id)) await LockAsync(World.Random.Chance(25) ? caller : _tenant!, created);
         var (keys, key) = (client.Keyspace(name), $"key-{World.Now.Ticks}");
         var put = await caller.TryAsync($"put in {name}", () => keys.PutAsync(key, "1").AsTask(), IsDropped);
         await World.PassUpToAsync(2);
-        if (World.Random.Chance(40)
-            || !(await caller.DoAsync($"drop {name}", () => client.Keyspaces.DropAsync(created), IsDropped)).IsDone)
+        if (World.Random.Chance(40)) return;
+        _doomed.Add(created.Id);
+        if (!(await caller.DoAsync($"drop {name}", () => client.Keyspaces.DropAsync(created), IsDropped)).IsDone)
             return;
         var read = await caller.TryAsync($"get in {name}", () => keys.GetAsync(key).AsTask(), IsDropped);
         Require(!put.IsDone || read.Value is null, () => $"{key} is readable after the drop of {name}");
+    }
+
+    public override Task FinishAsync(KvClient client) => _tenant!.Client.DisposeAsync().AsTask();
+
+    private async Task LockAsync(Caller caller, KvKeyspaceInfo keyspace)
+    {
+        var (name, locks) = (keyspace.Name, caller.Client.WithKeyspace(keyspace.Name).Locks);
+        if (await caller.TryAsync($"acquire in {name}", () => locks.TryAcquireAsync(name), Locks.IsLost)
+            is not { Value: { } held })
+            return;
+        Require(held.Fence.Lock == (keyspace.OwnLocks ? $"{name}@{name}" : name),
+            () => $"a lock of {name} with OwnLocks={keyspace.OwnLocks} has the name {held.Fence.Lock}");
+        await caller.DoAsync("release", () => held.DisposeAsync().AsTask());
     }
 
     private static bool IsDropped(KvException error) => error is KvNotFoundException or KvPreconditionFailedException;

@@ -4,7 +4,10 @@ using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
-/// <summary>A key must exist while its lease is safe, and must vanish in time once the lease has ended.</summary>
+/// <summary>
+/// A key must exist while its lease is safe, and must vanish in time once the lease has ended. Once a client has seen
+/// that end, no group may accept a put with the lease.
+/// </summary>
 internal sealed class Leases(StackWorld world) : Workload(world)
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(2);
@@ -13,7 +16,7 @@ internal sealed class Leases(StackWorld world) : Workload(world)
 
     public override async Task StepAsync(Caller caller)
     {
-        var (client, key) = (caller.Client, AnyKey($"leased/{_count++}"));
+        var (client, key, other) = (caller.Client, AnyKey($"leased/{_count++}"), AnyKey($"leased/{_count++}"));
         var options = new KvLeaseOptions { NearKey = AnyKey("") };
         if (World.Random.Chance(50))
         {
@@ -21,8 +24,10 @@ internal sealed class Leases(StackWorld world) : Workload(world)
             var safeUntil = World.Now + (TimeToLive * 0.9);
             var grant = await caller.TryAsync("grant", () => client.Leases.GrantUnattendedAsync(TimeToLive, options));
             var endsAt = World.Now + TimeToLive;
-            if (grant.IsDone && await PutAsync(caller, key, grant.Value))
-                await AwaitRemovalAsync(caller, key, safeUntil, endsAt);
+            if (!grant.IsDone || !await PutAsync(caller, key, grant.Value)) return;
+            await PutAsync(caller, other, grant.Value);
+            await AwaitRemovalAsync(caller, key, safeUntil, endsAt);
+            await RequireClosedAsync(caller, other, grant.Value);
             return;
         }
         if (await caller.TryAsync("grant", () => client.Leases.GrantAsync(TimeToLive, options), IsLost)
@@ -32,7 +37,10 @@ internal sealed class Leases(StackWorld world) : Workload(world)
         await World.PassUpToAsync(2 * TimeToLive.TotalSeconds);
         Require(!isStored || !await IsAbsentAsync(caller, key) || lease.SafeFor <= TimeSpan.Zero,
             () => $"{key} is absent, although its lease is safe for {lease.SafeFor}");
-        await caller.DoAsync("revoke", () => lease.DisposeAsync().AsTask());
+        await PutAsync(caller, other, lease);
+        if ((await caller.DoAsync("revoke", () => client.Leases.RevokeAsync(lease), IsLost)).IsDone)
+            await RequireClosedAsync(caller, other, lease);
+        await caller.DoAsync("dispose", () => lease.DisposeAsync().AsTask());
         if (isStored) await AwaitRemovalAsync(caller, key, TimeSpan.Zero, World.Now + TimeToLive);
     }
 
@@ -44,6 +52,11 @@ internal sealed class Leases(StackWorld world) : Workload(world)
     private static async Task<bool> IsAbsentAsync(Caller caller, string key) =>
         await caller.TryAsync($"get {key}", () => caller.Client.GetAsync(key).AsTask())
             is { IsDone: true, Value: null };
+
+    /// <summary>The previous cluster version, from which an upgrade starts, lacks this guarantee.</summary>
+    private async Task RequireClosedAsync(Caller caller, string key, KvLeaseId lease) =>
+        Require(World.Primary.Core.Options.Upgrades || !await PutAsync(caller, key, lease),
+            () => $"{key} was put with lease {lease} after its end had been observed");
 
     private async Task AwaitRemovalAsync(Caller caller, string key, TimeSpan safeUntil, TimeSpan endsAt)
     {

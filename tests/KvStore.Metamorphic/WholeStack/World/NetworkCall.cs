@@ -14,7 +14,7 @@ namespace KvStore.Metamorphic.WholeStack.World;
 internal sealed class NetworkCall : IncomingRequest
 {
     private static readonly TimeSpan Retransmission = TimeSpan.FromMilliseconds(200),
-        SilenceMax = TimeSpan.FromSeconds(4);
+        SilenceMax = TimeSpan.FromSeconds(4), RegionDistance = TimeSpan.FromMilliseconds(4);
     private static readonly int RequestBytesMax = RequestLimits.MessageBytesMax(new KvStoreServerOptions());
 
     private readonly NetworkChannel _channel;
@@ -170,7 +170,8 @@ internal sealed class NetworkCall : IncomingRequest
     }
 
     private TimeSpan Latency() =>
-        TimeSpan.FromMicroseconds(30 + _world.Random.Next(600)) + (_site?.RareAnswers.Delay() ?? TimeSpan.Zero);
+        TimeSpan.FromMicroseconds(30 + _world.Random.Next(600)) + (_site?.RareAnswers.Delay() ?? TimeSpan.Zero)
+        + (RegionDistance * Math.Abs((_channel.Region - ((int?)_node?.Id.Value % 3)) ?? 0));
 
     /// <summary>Resets the connection. Messages that are already on their way still arrive.</summary>
     private void Break()

@@ -15,6 +15,8 @@ internal sealed class NetworkChannel(StackWorld world, SimulatedProcess client, 
     public Func<string>? ClusterId { get; init; }
     public Func<int?>? Generation { get; init; }
     public bool IsBehindProxy { get; init; }
+    /// <summary>The client's region, or null if it is near all nodes. Node n lies in region n mod 3.</summary>
+    public int? Region { get; init; }
     public List<NetworkCall> OpenCalls { get; } = [];
     public bool IsDisposed { get; private set; }
 

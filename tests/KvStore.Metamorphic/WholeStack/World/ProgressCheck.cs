@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Placement;
 
@@ -30,6 +31,7 @@ internal sealed class ProgressCheck(StackWorld world, Site site)
         ["bridge"] = "It cuts single links, too.",
     };
 
+    private readonly Dictionary<GroupId, TimeSpan> _leaderlessAt = [];
     private TimeSpan? _since;
 
     /// <summary>Whether faults change too quickly for any bound to apply, or are a known exception.</summary>
@@ -41,7 +43,16 @@ internal sealed class ProgressCheck(StackWorld world, Site site)
     /// <summary>Starts all bounds again, because a fault has begun or ended.</summary>
     public void Restart() => _since = null;
 
-    public void Update() => _since = IsSuspended || !HasQuorums() ? null : _since ?? world.Now;
+    public void Update()
+    {
+        _since = IsSuspended || !HasQuorums() ? null : _since ?? world.Now;
+        for (var group = 1UL; group <= (ulong)site.Core.Shape.DataGroups; group++)
+            if (site.Cluster.LeaderOf(new(group)) is null) _leaderlessAt[new(group)] = world.Now;
+    }
+
+    /// <summary>Whether the data group has been without a leader during the last second.</summary>
+    public bool WasJustLeaderless(GroupId group) =>
+        _leaderlessAt.TryGetValue(group, out var at) && world.Now - at < TimeSpan.FromSeconds(1);
 
     /// <param name="began">Null if the call has failed.</param>
     public void Check(string what, TimeSpan? began, TimeSpan bound)

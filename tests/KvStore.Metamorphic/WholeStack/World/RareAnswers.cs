@@ -6,16 +6,17 @@ using KvStore.Simulation.World;
 namespace KvStore.Metamorphic.WholeStack.World;
 
 /// <summary>
-/// Makes rare but legal answers frequent: a refusal, an unknown outcome after a success, the outdated map of a lagging
-/// node, a slow message and a broken connection. Each seed enables some of them.
+/// Makes rare but legal answers frequent: a refusal, an overload, an unknown outcome after a success, the outdated map
+/// of a lagging node, a slow message, a broken connection, and a watch stream that a responsive node does not serve.
+/// Each seed enables some of them.
 /// </summary>
 internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, VirtualRandom random)
 {
-    private const string GetMap = "/kvstore.v1.Cluster/GetMap";
+    private const string GetMap = "/kvstore.v1.Cluster/GetMap", Watch = "/kvstore.v1.Watch/Watch";
     private static readonly TimeSpan MapAgeMax = TimeSpan.FromSeconds(2);
 
     private readonly int _refused = Rate(random), _unknown = Rate(random), _lost = Rate(random) / 4,
-        _slow = Rate(random);
+        _slow = Rate(random), _overloaded = random.Pick([0, 50, 100]), _stuck = random.Pick([0, 100, 200]);
     private readonly int _laggingNode = 1 + random.Next(4);
     private (byte[]? Response, TimeSpan At) _oldMap;
 
@@ -28,6 +29,10 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
     public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, Func<Task<byte[]?>> serve)
     {
         if (Occurs(_refused)) throw new NodeException(NodeErrorCode.Unavailable, "an injected refusal");
+        if (method.InFrames && Occurs(_overloaded))
+            throw new NodeException(NodeErrorCode.ResourceExhausted, "an injected overload");
+        if (method.FullName == Watch && Occurs(_stuck))
+            while (AreEnabled) await Task.Delay(TimeSpan.FromMilliseconds(100), world.Application);
         var response = await serve();
         if (method.MayWrite && Occurs(_unknown))
             throw new NodeException(new(NodeErrorCode.Unavailable, "an injected loss") { OutcomeUnknown = true });

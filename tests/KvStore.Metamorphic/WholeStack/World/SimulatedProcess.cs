@@ -21,6 +21,9 @@ internal sealed class SimulatedProcess(StackWorld world, string name, NodeLife? 
 
     public bool HasEnded => _isKilled || node is { HasEnded: true };
 
+    /// <summary>How late a timer may fire. Even an idle process misses the due time by up to a millisecond.</summary>
+    public int TimerLatenessMs { get; init; } = 1;
+
     /// <summary>Runs whenever the process starts a call.</summary>
     public Action? Calling { get; set; }
 
@@ -78,8 +81,8 @@ internal sealed class SimulatedProcess(StackWorld world, string name, NodeLife? 
         {
             var generation = ++_generation;
             if (dueTime == Timeout.InfiniteTimeSpan || _isDisposed) return !_isDisposed;
-            // Like a real timer, it is up to a millisecond late.
-            world.Clock.After(dueTime + TimeSpan.FromMicroseconds(50 + world.Random.Next(950)), () => owner.Run(() =>
+            var lateness = TimeSpan.FromMicroseconds(50 + world.Random.Next((1000 * owner.TimerLatenessMs) - 50));
+            world.Clock.After(dueTime + lateness, () => owner.Run(() =>
             {
                 if (generation != _generation) return;
                 if (period > TimeSpan.Zero) Change(period, period);

@@ -30,7 +30,7 @@ internal sealed class StackWorld
         Random = VirtualRandom.Stream(seed, "stack");
         _sites.Add(Primary = new Site(this, 1, seed, options));
         Clock = Primary.Cluster.Clock;
-        Application = new SimulatedProcess(this, "application");
+        Application = new SimulatedProcess(this, "application") { TimerLatenessMs = Random.Pick([1, 30]) };
         SimulatedAmbient.Install(Application, seed);
     }
 
@@ -42,7 +42,7 @@ internal sealed class StackWorld
     public Findings Findings => Primary.Core.Findings;
     public Finding? FirstFinding => Findings.First ?? _sites[^1].Core.Findings.First;
 
-    /// <summary>The process of the workloads. No fault affects it.</summary>
+    /// <summary>The process of the workloads. No fault affects it, but in half of the seeds it is busy.</summary>
     public SimulatedProcess Application { get; }
 
     public TimeSpan Now => TimeSpan.FromTicks(Clock.Now.Nanoseconds / TimeSpan.NanosecondsPerTick);
@@ -84,12 +84,15 @@ internal sealed class StackWorld
 
     /// <summary>Connects a client's options to the simulated network.</summary>
     /// <param name="isBehindProxy">Whether the client cannot reach the addresses that the nodes advertise.</param>
-    public KvClientOptions Attach(KvClientOptions options, SimulatedProcess process, bool isBehindProxy = false)
+    /// <param name="region">See <see cref="NetworkChannel.Region"/>.</param>
+    public KvClientOptions Attach(KvClientOptions options, SimulatedProcess process, bool isBehindProxy = false,
+        int? region = null)
     {
         (options.TimeProvider, options.SimulatedRegion) = (process, null);
         options.Channels = (url, observer, clusterId, generation) => new NetworkChannel(this, process, url)
         {
             Observer = observer, ClusterId = clusterId, Generation = generation, IsBehindProxy = isBehindProxy,
+            Region = region,
         };
         return options;
     }
