@@ -40,7 +40,9 @@ internal sealed class ClusterState(Func<string, IMessage, Task<IMessage?>> call)
             (_facts[$"users {users}"], _isIncomplete) = (false, _isIncomplete || users is null);
         foreach (var keyspace in map.Keyspaces)
         {
-            foreach (var index in keyspace.Indexes) _facts[$"index {index}"] = true;
+            // A unique index becomes enforced by itself, when its build finishes.
+            foreach (var index in keyspace.Indexes)
+                _facts[$"index {new IndexDefinition(index) { Enforced = false }}"] = true;
             if (keyspace.Dropping) continue;
             _facts[$"keyspace {keyspace.Name} {keyspace.QuotaBytes} {keyspace.Placement}"] = false;
             if (keyspace.Etcd && await GetAsync<MigrationStatus>("Migration/Describe",
