@@ -97,6 +97,7 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
         var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run)
         {
             FollowsMoves = true, FollowsKeyspaces = definitions is { IsComplete: true },
+            ReplacesLostLog = previous is not null && stopped is null,
         };
         var (starts, gapless) = (new List<LogRange>(), ranges.Select(range => range.Keyspace).Distinct().ToList());
         var ends = stopped is null || !ClusterFeature.ContinuedLogs.IsEnabledAt(map.ClusterVersion) ? null

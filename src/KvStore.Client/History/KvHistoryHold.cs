@@ -30,4 +30,10 @@ public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
     /// version 7.
     /// </summary>
     public ulong PreviousLog { get; init; }
+
+    /// <summary>
+    /// Whether this log replaces one whose files are lost. The nodes' metrics then report no recovery point until the
+    /// new log has one. Otherwise a new hold counts the age of the backup from its own beginning.
+    /// </summary>
+    public bool ReplacesLostLog { get; init; }
 }

@@ -15,8 +15,10 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
     public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold,
         CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(hold);
         var now = (ulong)client.Options.TimeProvider.GetUtcNow().ToUnixTimeSeconds();
-        return HoldAsync(range, hold, new HoldHistoryRequest { Begin = true, SavedSecond = now }, cancellationToken);
+        var request = new HoldHistoryRequest { Begin = true, SavedSecond = hold.ReplacesLostLog ? 0 : now };
+        return HoldAsync(range, hold, request, cancellationToken);
     }
 
     public Task<KvHistoryMark> AdvanceAsync(KvRangePlace range, KvHistoryHold hold, KvHistoryMark saved,
