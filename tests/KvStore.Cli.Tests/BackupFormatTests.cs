@@ -19,7 +19,7 @@ public sealed class BackupFormatTests : IDisposable
 
     public void Dispose() => _scene.Dispose();
 
-    [Fact]
+    [Scenario]
     public void A_full_backup_leaves_a_guard_that_survives_pruning()
     {
         for (var i = 0; i < 2; i++)
@@ -31,7 +31,7 @@ public sealed class BackupFormatTests : IDisposable
         AssertThatFormat1ReadersStop();
     }
 
-    [Fact]
+    [Scenario]
     public void A_log_that_began_in_format_1_continues_without_a_gap_and_gets_a_guard()
     {
         _scene.Save(4);

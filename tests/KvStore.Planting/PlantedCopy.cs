@@ -17,8 +17,8 @@ public sealed class PlantedCopy(string root)
 
     private static readonly string[] Folders =
     [
-        "src", "tests/KvStore.Simulation", "tests/KvStore.Metamorphic", "tests/KvStore.Cli.Tests/SimulatedBackups",
-        "jepsen/KvStore.Linearizability", "tools/Shared",
+        "src", "tests/KvStore.Simulation", "tests/KvStore.Metamorphic", "jepsen/KvStore.Linearizability",
+        "tools/Shared",
     ];
     private static readonly string[] Files =
     [

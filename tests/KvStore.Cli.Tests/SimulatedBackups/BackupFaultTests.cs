@@ -1,4 +1,5 @@
 using KvStore.Backup.Catalog;
+using KvStore.Metamorphic.Stack;
 using KvStore.Tests;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
@@ -12,21 +13,20 @@ public sealed class BackupFaultTests
     private static readonly InvalidOperationException Killed = new("kvctl was killed");
     private static readonly int Stride = TestSize.Of(3, 1);
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestSize.Of(1, 20))];
+    [Scenario]
+    public void Twenty_moments_come_back_though_nodes_and_kvctl_die_and_replicas_move()
+    {
+        for (var seed = 1; seed <= TestSize.Of(1, 20); seed++) Disturbed((ulong)seed, BackupBug.None);
+    }
 
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void Twenty_moments_come_back_though_nodes_and_kvctl_die_and_replicas_move(int seed) =>
-        Disturbed((ulong)seed, BackupBug.None);
-
-    [Fact]
+    [Scenario]
     public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, Stride);
 
-    [Fact]
+    [Scenario]
     public void A_backup_goes_on_when_any_step_fails_after_it_took_effect() =>
         FailAtEachStep(new IOException("the connection is lost"), BackupBug.None, TestSize.Of(5, 1));
 
-    [Fact]
+    [Scenario]
     public void A_restore_is_killed_after_each_of_its_steps()
     {
         using var scene = new BackupScene(1);
@@ -40,8 +40,7 @@ public sealed class BackupFaultTests
         Assert.InRange(last, 5, whole.Count + 3);
         for (var step = 1; step < last; step++)
         {
-            using var world = scene.NewCluster();
-            var target = new SimulatedCluster(world, scene.Life);
+            using var target = scene.NewCluster();
             scene.Life.FailAfter(step, Killed);
             Assert.Same(Killed, Record.Exception(() => Done(scene.RestoreAsync(target, at))));
             scene.Life.Revive();
@@ -50,11 +49,10 @@ public sealed class BackupFaultTests
         }
     }
 
-    [Theory]
-    [InlineData(BackupBug.ManifestBeforeFiles, "is missing")]
-    [InlineData(BackupBug.HoldAheadOfFiles, "after a gap")]
-    [InlineData(BackupBug.RevisionsGoBack, "revisions went back")]
-    [InlineData(BackupBug.GapAfterLeaderChange, "with missing revisions")]
+    [Scenario(BackupBug.ManifestBeforeFiles, "is missing")]
+    [Scenario(BackupBug.HoldAheadOfFiles, "after a gap")]
+    [Scenario(BackupBug.RevisionsGoBack, "revisions went back")]
+    [Scenario(BackupBug.GapAfterLeaderChange, "instead of one of")]
     public void A_planted_bug_is_found(BackupBug bug, string finding)
     {
         Action run =

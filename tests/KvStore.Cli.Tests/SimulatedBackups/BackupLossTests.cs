@@ -3,7 +3,6 @@ using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
 using KvStore.Backup.Full;
 using KvStore.Node.Backups;
-using KvStore.Simulation.World;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
@@ -11,11 +10,10 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// <summary>Backups whose files disappear or are corrupt, and locations that several clusters write to.</summary>
 public sealed class BackupLossTests
 {
-    [Theory]
-    [InlineData("", 1)]
-    [InlineData("manifest.json", 1)]
-    [InlineData("/000001.jsonl.zst", 62)]
-    [InlineData("0000000003.jsonl.zst", 62)]
+    [Scenario("", 1)]
+    [Scenario("manifest.json", 1)]
+    [Scenario("/000001.jsonl.zst", 62)]
+    [Scenario("0000000003.jsonl.zst", 62)]
     public void A_continuous_backup_notices_lost_files_and_starts_over(string lost, int noticedWithinSeconds)
     {
         using var scene = new BackupScene(1);
@@ -33,7 +31,7 @@ public sealed class BackupLossTests
         scene.Check(scene.Covered[^1].Until);
     }
 
-    [Fact]
+    [Scenario]
     public void Renaming_the_full_backup_of_a_running_log_loses_nothing()
     {
         using var scene = new BackupScene(1);
@@ -44,7 +42,7 @@ public sealed class BackupLossTests
         Assert.Equal("pinned", scene.Covered.Single().Base.Folder.Name);
     }
 
-    [Fact]
+    [Scenario]
     public void A_renamed_full_backup_keeps_the_log_only_for_the_retention_period()
     {
         using var scene = new BackupScene(1);
@@ -60,7 +58,7 @@ public sealed class BackupLossTests
         Assert.Contains("pinned/manifest.json", scene.Storage.Files.Keys);
     }
 
-    [Fact]
+    [Scenario]
     public void Pruning_spares_a_running_backup_that_has_not_saved_its_progress()
     {
         using var scene = new BackupScene(1);
@@ -71,9 +69,8 @@ public sealed class BackupLossTests
         Assert.Equal([slow], scene.Prune(new KvPruneOptions(), scene.GetUtcNow().AddHours(2)));
     }
 
-    [Theory]
-    [InlineData("manifest.json", "skipping backup")]
-    [InlineData("0000000004.json", "a new log begins after a gap")]
+    [Scenario("manifest.json", "skipping backup")]
+    [Scenario("0000000004.json", "a new log begins after a gap")]
     public void A_continuous_backup_starts_despite_a_corrupt_manifest(string file, string warning)
     {
         using var scene = new BackupScene(1);
@@ -85,7 +82,7 @@ public sealed class BackupLossTests
         scene.Check(scene.Covered[^1].Until);
     }
 
-    [Fact]
+    [Scenario]
     public void A_recovery_point_survives_pruning_and_the_corruption_of_the_newest_full_backup()
     {
         using var scene = new BackupScene(1);
@@ -97,17 +94,15 @@ public sealed class BackupLossTests
         scene.Check(scene.Covered.Single().Until);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [Scenario(false)]
+    [Scenario(true)]
     public void A_rebuilt_empty_cluster_cannot_use_the_old_location(bool hasSameId)
     {
         using var scene = new BackupScene(1);
         scene.Save(4);
         scene.EndKvctl();
         var files = scene.Storage.Files.Keys.ToList();
-        using var world = hasSameId ? VirtualCluster.Started(1, 1, options => options) : scene.NewCluster();
-        var rebuilt = new SimulatedCluster(world, scene.Life);
+        using var rebuilt = hasSameId ? new(new(1, 1, options => options), scene.Life) : scene.NewCluster();
         var run = new ContinuousBackup(rebuilt, scene.Storage, null, scene.Options, scene, scene.Notices);
         foreach (var attempt in (Task[])[run.StepAsync(default), scene.CreateAsync(rebuilt)])
             Assert.Contains(hasSameId ? "another cluster with the same id" : "another cluster (",
@@ -116,14 +111,13 @@ public sealed class BackupLossTests
         Assert.Equal(files, scene.Storage.Files.Keys);
     }
 
-    [Fact]
+    [Scenario]
     public void Backups_of_another_cluster_replace_none_and_make_a_restore_warn()
     {
         using var scene = new BackupScene(1);
         Done(scene.CreateAsync(scene.Cluster));
         scene.Pass(1);
-        using var otherWorld = scene.NewCluster();
-        var other = new SimulatedCluster(otherWorld, scene.Life);
+        using var other = scene.NewCluster();
         Done(other.PutAsync("default", "key", "1", null, default));
         Done(scene.CreateAsync(other));
         Assert.Contains("belongs to another cluster", Assert.Single(scene.Told), StringComparison.Ordinal);
@@ -132,7 +126,7 @@ public sealed class BackupLossTests
         Assert.Contains("backups of other clusters", scene.Told[^1], StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Scenario]
     public void Restoring_a_partial_backup_into_a_cluster_warns()
     {
         using var scene = new BackupScene(1);
@@ -142,7 +136,7 @@ public sealed class BackupLossTests
         Assert.Contains("the backup is partial", Assert.Single(scene.Told), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Scenario]
     public void A_backup_that_finished_before_its_lock_was_taken_is_not_resumed()
     {
         using var scene = new BackupScene(1);

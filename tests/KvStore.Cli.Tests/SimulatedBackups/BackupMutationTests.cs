@@ -33,11 +33,10 @@ public sealed class BackupMutationTests : IDisposable
 
     public void Dispose() => _scene.Dispose();
 
-    [Theory]
-    [InlineData("manifest.json", false)]
-    [InlineData("manifest.json", true)]
-    [InlineData("0000000003.json", false)]
-    [InlineData("0000000003.json", true)]
+    [Scenario("manifest.json", false)]
+    [Scenario("manifest.json", true)]
+    [Scenario("0000000003.json", false)]
+    [Scenario("0000000003.json", true)]
     public void A_mutated_manifest_is_refused_or_harmless(string file, bool encrypted)
     {
         var (name, _, key) = Prepare(file, encrypted);
@@ -48,13 +47,12 @@ public sealed class BackupMutationTests : IDisposable
             text => ReadAll(name, ManifestEnvelope.Seal(text, key)));
     }
 
-    [Theory]
-    [InlineData("000001.jsonl.zst", false)]
-    [InlineData("000001.jsonl.zst", true)]
-    [InlineData("leases.jsonl.zst", false)]
-    [InlineData("users.zst", true)]
-    [InlineData("0000000003.jsonl.zst", false)]
-    [InlineData("0000000003.jsonl.zst", true)]
+    [Scenario("000001.jsonl.zst", false)]
+    [Scenario("000001.jsonl.zst", true)]
+    [Scenario("leases.jsonl.zst", false)]
+    [Scenario("users.zst", true)]
+    [Scenario("0000000003.jsonl.zst", false)]
+    [Scenario("0000000003.jsonl.zst", true)]
     public void A_mutated_data_file_is_refused_or_harmless(string file, bool encrypted)
     {
         var (name, source, key) = Prepare(file, encrypted);
@@ -81,7 +79,7 @@ public sealed class BackupMutationTests : IDisposable
         }
     }
 
-    [Fact]
+    [Scenario]
     public void A_manifest_with_null_in_a_list_of_names_is_not_well_formed()
     {
         var (_, source, _) = Prepare("manifest.json", encrypted: false);
@@ -90,7 +88,7 @@ public sealed class BackupMutationTests : IDisposable
         Assert.False(new PreviousLog(BackupFolder.NameAt(default), Last: 1, [null!]).IsWellFormed());
     }
 
-    [Fact]
+    [Scenario]
     public void A_small_file_cannot_expand_without_limit()
     {
         using var compressor = new Compressor();
@@ -103,10 +101,9 @@ public sealed class BackupMutationTests : IDisposable
                 StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(65_536)]
-    [InlineData(131_073)]
+    [Scenario(0)]
+    [Scenario(65_536)]
+    [Scenario(131_073)]
     public void An_encrypted_file_cannot_be_cut_at_a_chunk_boundary(int length)
     {
         var key = BackupKey.Generate(UserKey);

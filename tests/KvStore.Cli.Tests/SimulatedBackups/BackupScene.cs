@@ -5,6 +5,7 @@ using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Client;
+using KvStore.Metamorphic.Stack;
 using KvStore.Node.Calls;
 using KvStore.Raft;
 using KvStore.Simulation.World;
@@ -22,19 +23,18 @@ internal sealed class BackupScene : TimeProvider, IDisposable
 
     public BackupScene(ulong seed, int nodes = 1, BackupBug bug = BackupBug.None, long heldBytesMax = 1 << 30)
     {
-        World = VirtualCluster.Started(seed, nodes,
-            options => options with { HistoryRevisionsKept = 2, BackupHistoryBytesMax = heldBytesMax });
-        Random = VirtualRandom.Stream(seed, "scene");
         Life = new KvctlLife { Bug = bug };
-        Cluster = new SimulatedCluster(World, Life);
+        Cluster = new(new VirtualConnection(seed, nodes,
+            options => options with { HistoryRevisionsKept = 2, BackupHistoryBytesMax = heldBytesMax }), Life);
+        Random = VirtualRandom.Stream(seed, "scene");
         Storage = new MemoryStorage(Life, this);
         Writes = new AcknowledgedWrites(World);
     }
 
-    public VirtualCluster World { get; }
+    public VirtualCluster World => Cluster.World;
     public VirtualRandom Random { get; }
     public KvctlLife Life { get; }
-    public SimulatedCluster Cluster { get; }
+    public SteppedCluster Cluster { get; }
     public MemoryStorage Storage { get; }
     public AcknowledgedWrites Writes { get; }
     public List<string> Told { get; } = [];
@@ -95,7 +95,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public void Disturb(long until) => World.Clock.After(TimeSpan.FromMilliseconds(Random.Between(1500, 3000)), () =>
     {
         if (Second >= until) return;
-        var group = World.Map.Find(new GroupId(Random.Pick(Cluster.Ranges).Group))!;
+        var group = World.Map.Find(Random.Pick(World.Map.Ranges).Group)!;
         var to = World.Nodes.FirstOrDefault(node => group.Replicas.All(replica => replica.Node != node.Id));
         var move = new MoveReplica
         {
@@ -115,32 +115,31 @@ internal sealed class BackupScene : TimeProvider, IDisposable
         });
     });
 
-    public VirtualCluster NewCluster() =>
-        VirtualCluster.Started(Random.Next(), 1, options => options with { Token = "new" });
+    public SteppedCluster NewCluster() =>
+        new(new VirtualConnection(Random.Next(), 1, options => options with { Token = "new" }), Life);
 
     public RestoreSource Source(long? at) =>
         Done(RestoreSourceSelector.SelectAsync(Storage, RestoreTarget.WholeCluster, at, UserKey, GetUtcNow(), Notices,
             default));
 
-    public Task<StoredBackup> CreateAsync(SimulatedCluster cluster) =>
+    public Task<StoredBackup> CreateAsync(SteppedCluster cluster) =>
         new FullBackupWriter(cluster, Storage, UserKey, Options.FullBackup, this, Notices).CreateAsync(default);
 
     public List<string> Prune(KvPruneOptions options, DateTimeOffset now) =>
         Done(new Pruner(Storage, options, now, Notices).RunAsync(default));
 
-    public Task<KvRestoreResult> RestoreAsync(SimulatedCluster target, long? at) =>
+    public Task<KvRestoreResult> RestoreAsync(SteppedCluster target, long? at) =>
         new Restorer(target, RestoreTarget.WholeCluster, this, Notices).RunAsync(Source(at), null, default);
 
     /// <summary>Restores a recovery point into a new cluster and verifies the restored data.</summary>
     public List<KvEntry> Check(long at)
     {
-        using var world = NewCluster();
-        var target = new SimulatedCluster(world, Life);
+        using var target = NewCluster();
         Done(RestoreAsync(target, at));
         return Check(at, target);
     }
 
-    public List<KvEntry> Check(long at, SimulatedCluster target)
+    public List<KvEntry> Check(long at, SteppedCluster target)
     {
         var entries = target.Entries("default");
         Writes.Check(at, entries);

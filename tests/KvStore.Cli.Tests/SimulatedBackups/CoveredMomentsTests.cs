@@ -11,7 +11,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// <summary>Checks which recovery points a continuous backup covers, and that it reports gaps.</summary>
 public sealed class CoveredMomentsTests
 {
-    [Fact]
+    [Scenario]
     public void The_second_before_a_deletion_has_everything_even_if_kvctl_was_down()
     {
         using var scene = new BackupScene(1);
@@ -28,7 +28,7 @@ public sealed class CoveredMomentsTests
         Assert.DoesNotContain(scene.Check(second + 1), entry => entry.KeyText == "user/1");
     }
 
-    [Fact]
+    [Scenario]
     public void A_moment_that_is_not_covered_is_refused_with_those_that_are()
     {
         using var scene = new BackupScene(1);
@@ -41,9 +41,8 @@ public sealed class CoveredMomentsTests
                     Assert.Throws<KvBackupException>(() => scene.Source(at)).Message);
     }
 
-    [Theory]
-    [InlineData("0000000005.json")]
-    [InlineData("0000000005.jsonl.zst")]
+    [Scenario("0000000005.json")]
+    [Scenario("0000000005.jsonl.zst")]
     public void A_missing_file_ends_what_is_covered_until_the_next_full_backup(string lost)
     {
         using var scene = new BackupScene(1);
@@ -59,7 +58,7 @@ public sealed class CoveredMomentsTests
         scene.Check(scene.Covered[1].From);
     }
 
-    [Fact]
+    [Scenario]
     public void A_listing_that_is_late_hides_no_segment()
     {
         using var scene = new BackupScene(1);
@@ -73,7 +72,7 @@ public sealed class CoveredMomentsTests
         scene.Check(second);
     }
 
-    [Fact]
+    [Scenario]
     public void History_is_held_up_to_the_limit_and_its_loss_is_told()
     {
         using var scene = new BackupScene(1, heldBytesMax: 100_000);
@@ -88,14 +87,14 @@ public sealed class CoveredMomentsTests
         var inGap = scene.Second;
 
         scene.Save(4);
-        Assert.Contains("a new log begins after a gap: history", scene.Told.Single(), StringComparison.Ordinal);
+        Assert.Matches(@"a new log begins after a gap: hold history of range \d+: history", scene.Told.Single());
         Assert.All(Holds(scene), hold => Assert.True(!hold.IsLost && (long)hold.SavedSecond > inGap));
         Assert.Throws<KvBackupException>(() => scene.Source(inGap));
         scene.Check(scene.Covered[0].Until);
         scene.Check(scene.Covered[1].From);
     }
 
-    [Fact]
+    [Scenario]
     public void More_than_a_segment_takes_is_saved_in_several()
     {
         using var scene = new BackupScene(1);
@@ -113,7 +112,7 @@ public sealed class CoveredMomentsTests
         Assert.Contains(scene.Check(second), entry => entry is { KeyText: "big", Version: 20 });
     }
 
-    [Fact]
+    [Scenario]
     public void A_range_that_does_not_answer_holds_no_other_back()
     {
         using var scene = new BackupScene(1);
@@ -123,13 +122,12 @@ public sealed class CoveredMomentsTests
         Put(scene, "zebra", "1");
         scene.Save(3);
         Assert.Equal(until, scene.Covered.Single().Until);
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, null));
         Assert.Equal("1", Done(target.GetAsync("default", "zebra", default)));
     }
 
-    [Fact]
+    [Scenario]
     public void One_that_was_stopped_holds_nothing_and_ends()
     {
         using var scene = new BackupScene(1);
@@ -140,7 +138,7 @@ public sealed class CoveredMomentsTests
         Assert.Empty(Holds(scene));
     }
 
-    [Fact]
+    [Scenario]
     public void No_promised_moment_is_pruned()
     {
         using var scene = new BackupScene(1);
@@ -156,7 +154,7 @@ public sealed class CoveredMomentsTests
         }
     }
 
-    [Fact]
+    [Scenario]
     public void A_log_that_has_long_ended_goes_with_its_last_backup()
     {
         using var scene = new BackupScene(1);
@@ -171,7 +169,7 @@ public sealed class CoveredMomentsTests
         scene.Check(scene.Covered.Single().From);
     }
 
-    [Fact]
+    [Scenario]
     public void Leases_and_users_are_as_at_the_moment()
     {
         using var scene = new BackupScene(1);
@@ -186,14 +184,13 @@ public sealed class CoveredMomentsTests
         Assert.Equal([2], Done(scene.Source(first + 5).ReadUsersAsync(default)));
         Assert.DoesNotContain(scene.Check(first + 12), entry => entry.KeyText == "leased");
 
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, first + 5));
         var restored = target.Entries("default").Single(entry => entry.KeyText == "leased").Lease;
         Assert.InRange(Done(target.FindLeaseAsync(restored, default))!.TtlMs, 4900, 6100);
     }
 
-    [Fact]
+    [Scenario]
     public void A_lease_that_ends_during_the_restore_does_not_fail_it()
     {
         using var scene = new BackupScene(1);
@@ -201,13 +198,12 @@ public sealed class CoveredMomentsTests
         for (var i = 0; i < 700; i++) Put(scene, $"b{i}", "", lease);
         scene.Save(1);
         Assert.True(scene.Source(null).Full.Keys >= 700);
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, null));
         Assert.Equal(0, Done(target.CountAsync("default", "b", default)));
     }
 
-    [Fact]
+    [Scenario]
     public void A_restore_of_all_goes_on_with_what_was_saved_when_it_began()
     {
         using var scene = new BackupScene(1);
@@ -215,22 +211,20 @@ public sealed class CoveredMomentsTests
         var before = scene.Source(null);
         Put(scene, "later", "1");
         scene.Save(1);
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene.Notices).BeginAsync(before, default));
         Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)).Keys);
         Assert.Null(Done(target.GetAsync("default", "later", default)));
     }
 
-    [Fact]
+    [Scenario]
     public void A_version_above_the_limit_of_a_put_is_restored_as_that_limit()
     {
         using var scene = new BackupScene(1);
         Done(scene.Cluster.PutAsync("default", "old", "1", new KvWriteOptions { Version = long.MaxValue }, default));
         Put(scene, "old", "2");
         scene.Save(3);
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, null));
         Assert.Equal((ulong)long.MaxValue, target.Entries("default").Single(entry => entry.KeyText == "old").Version);
     }

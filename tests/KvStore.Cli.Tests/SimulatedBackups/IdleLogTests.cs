@@ -24,7 +24,7 @@ public sealed class IdleLogTests : IDisposable
 
     public void Dispose() => _scene.Dispose();
 
-    [Fact]
+    [Scenario]
     public void No_file_is_added_while_the_recovery_window_and_the_standby_advance()
     {
         var (files, step) = (Source.Storage.Files.Count, _scene.Role.Step);
@@ -44,7 +44,7 @@ public sealed class IdleLogTests : IDisposable
         Assert.Equal(until, _scene.Promote(_scene.Backup));
     }
 
-    [Fact]
+    [Scenario]
     public void A_heartbeat_does_not_cover_a_missing_segment()
     {
         var (files, applied) = (Source.Storage.Files.Keys.ToList(), _scene.Role.AppliedUntil);
@@ -57,21 +57,20 @@ public sealed class IdleLogTests : IDisposable
         Assert.InRange(Source.Covered.Single().Until, 0, applied!.Value.ToUnixTimeSeconds());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [Scenario(false)]
+    [Scenario(true)]
     public void A_definition_that_ends_an_idle_period_does_not_apply_to_it(bool isRestarted)
     {
         var idle = Source.Covered.Single().Until;
         if (isRestarted) Source.EndKvctl();
-        Source.Cluster.Keyspaces[0] = Source.Cluster.Keyspaces[0] with { QuotaBytes = 1 };
+        Source.Cluster.Call(client => client.Keyspaces.SetQuotaAsync("default", 1));
         Source.Save(5);
 
-        Assert.Equal(0, Source.Source(idle).Keyspaces[0].Definition.QuotaBytes);
-        Assert.Equal(1, Source.Source(null).Keyspaces[0].Definition.QuotaBytes);
+        Assert.Equal(0, Source.Source(idle).Keyspaces.Sum(keyspace => keyspace.Definition.QuotaBytes));
+        Assert.Equal(1, Source.Source(null).Keyspaces.Sum(keyspace => keyspace.Definition.QuotaBytes));
     }
 
-    [Fact]
+    [Scenario]
     public void A_corrupt_heartbeat_is_reported_by_verify_and_prevents_no_restore()
     {
         var name = $"{Source.Covered.Single().Log.Name}/{LogHeartbeat.Name}";
@@ -83,7 +82,7 @@ public sealed class IdleLogTests : IDisposable
         Source.Check(Source.Covered.Single().Until);
     }
 
-    [Fact]
+    [Scenario]
     public void Pruning_deletes_the_heartbeat_with_its_log()
     {
         var old = Source.Covered.Single();
@@ -95,7 +94,7 @@ public sealed class IdleLogTests : IDisposable
         Assert.Null(Done(Source.Storage.ListAsync(old.Log.Name, default)));
     }
 
-    [Fact]
+    [Scenario]
     public void Checking_and_summarizing_a_log_keeps_only_its_last_manifests_in_memory()
     {
         Done(Source.Cluster.PutAsync("default", "late", "", null, default));

@@ -6,6 +6,7 @@ using KvStore.Backup.Full;
 using KvStore.Backup.Standby;
 using KvStore.Client.Indexes;
 using KvStore.Client.Standby;
+using KvStore.Metamorphic.Stack;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
@@ -30,10 +31,9 @@ public sealed class PromotionLossTests : IDisposable
 
     public void Dispose() => _scene.Dispose();
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    [InlineData(6)]
+    [Scenario(1)]
+    [Scenario(3)]
+    [Scenario(6)]
     public void Missing_manifests_are_named_and_the_promotion_succeeds_once_they_arrive(int count)
     {
         var (files, until) = (Source.Storage.Files, Source.Covered.Single().Until);
@@ -47,7 +47,7 @@ public sealed class PromotionLossTests : IDisposable
         Assert.Equal(until, _scene.Promote(_scene.Backup));
     }
 
-    [Fact]
+    [Scenario]
     public void A_name_that_is_cached_as_missing_is_awaited_or_named()
     {
         var (until, expiry) = (Source.Covered.Single().Until, Source.Second + 100);
@@ -64,7 +64,7 @@ public sealed class PromotionLossTests : IDisposable
         _scene.Check(until);
     }
 
-    [Fact]
+    [Scenario]
     public void A_follower_does_not_take_a_name_that_is_cached_as_missing_for_a_gap()
     {
         Done(Source.CreateAsync(Source.Cluster));
@@ -75,7 +75,7 @@ public sealed class PromotionLossTests : IDisposable
         Assert.Empty(Source.Told);
     }
 
-    [Fact]
+    [Scenario]
     public void A_newer_log_without_a_full_backup_is_named()
     {
         Source.EndKvctl();
@@ -85,7 +85,7 @@ public sealed class PromotionLossTests : IDisposable
         AssertRefused("after a gap the backup continues", () => _scene.Promote(_scene.Backup));
     }
 
-    [Fact]
+    [Scenario]
     public void A_full_backup_that_is_newer_than_the_log_is_named()
     {
         Source.EndKvctl();
@@ -96,7 +96,7 @@ public sealed class PromotionLossTests : IDisposable
         Assert.Contains(Source.Told, warning => warning.Contains(newer.Folder.Path, StringComparison.Ordinal));
     }
 
-    [Fact]
+    [Scenario]
     public void A_time_beyond_the_log_costs_no_delay_and_a_repeated_promotion_needs_the_same_time()
     {
         _scene.Follower = _scene.NewFollower(new() { Delay = TimeSpan.FromHours(1) });
@@ -113,28 +113,28 @@ public sealed class PromotionLossTests : IDisposable
             _scene.Promote(_scene.Backup, new() { RecoveryPoint = applied.AddSeconds(seconds) });
     }
 
-    [Fact]
+    [Scenario]
     public void Stopping_at_a_time_keeps_an_index_that_was_dropped_just_after_it_as_a_restore_does()
     {
-        var keyspaces = Source.Cluster.Keyspaces;
-        keyspaces[0] = keyspaces[0] with { Indexes = [new("json/", "name", new KvIndexField("/name"))] };
+        Source.Cluster.Call(client => client.Indexes.CreateAsync(new("json/", "name", new KvIndexField("/name"))));
         Source.Save(2);
         Source.Pass(2);
         var point = Source.Second;
-        keyspaces[0] = keyspaces[0] with { Indexes = [] };
+        Source.Cluster.Call(client => client.Indexes.DropAsync("json/", "name"));
         Source.Save(1);
         _scene.Follower = _scene.NewFollower(new() { Delay = TimeSpan.FromSeconds(Source.Second - point) });
         _scene.Follow(0);
 
-        Assert.Single(Source.Source(point).Keyspaces[0].Definition.Indexes!);
-        Assert.Single(Indexes() ?? []);
+        Assert.Single(Source.Source(point).Keyspaces.SelectMany(keyspace => keyspace.Definition.Indexes ?? []));
+        Assert.Single(Indexes());
         _scene.Follow(3);
-        Assert.Null(Indexes());
+        Assert.Empty(Indexes());
 
-        List<StoredIndexDefinition>? Indexes() => StandbyPosition.Of(_scene.Role)!.Keyspaces.Live[0].Indexes;
+        IEnumerable<StoredIndexDefinition> Indexes() =>
+            StandbyPosition.Of(_scene.Role)!.Keyspaces.Live.SelectMany(keyspace => keyspace.Indexes ?? []);
     }
 
-    [Fact]
+    [Scenario]
     public void Every_command_reports_that_another_standby_has_been_promoted()
     {
         const string Replaced = "the standby other has replaced";
@@ -154,9 +154,8 @@ public sealed class PromotionLossTests : IDisposable
             StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(false, "the standby other has replaced")]
-    [InlineData(true, "another standby may have been promoted")]
+    [Scenario(false, "the standby other has replaced")]
+    [Scenario(true, "another standby may have been promoted")]
     public void Of_two_concurrent_promotions_only_one_opens_its_standby(bool isMarkerCachedAsMissing, string reason)
     {
         Source.Storage.IsCachedAsMissing = name => isMarkerCachedAsMissing && name == "promoted.json";
@@ -170,7 +169,7 @@ public sealed class PromotionLossTests : IDisposable
     }
 
     /// <summary>A site that is wiped and set up again has its old cluster id.</summary>
-    [Fact]
+    [Scenario]
     public void An_earlier_promotion_under_the_same_cluster_id_is_reported()
     {
         PromoteOther(Done(_scene.Cluster.MapAsync(default)).ClusterId);
@@ -181,7 +180,7 @@ public sealed class PromotionLossTests : IDisposable
     }
 
     /// <summary>A command that lists both sites reaches the primary, which may itself have been promoted.</summary>
-    [Fact]
+    [Scenario]
     public void A_promoted_cluster_is_not_taken_for_the_standby_of_its_own_backup()
     {
         _scene.Promote(_scene.Backup);
@@ -193,7 +192,7 @@ public sealed class PromotionLossTests : IDisposable
         Assert.DoesNotContain("promoted.json", own.Files.Keys);
     }
 
-    [Fact]
+    [Scenario]
     public void A_corrupt_marker_prevents_a_promotion_but_no_restore()
     {
         Done(Source.Storage.CreateAsync("promoted.json", new byte[1], default));

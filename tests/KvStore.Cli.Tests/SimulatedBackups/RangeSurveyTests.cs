@@ -4,7 +4,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 
 public sealed class RangeSurveyTests
 {
-    [Fact]
+    [Scenario]
     public void A_survey_counts_the_keys_without_reading_them()
     {
         using var scene = new BackupScene(1);

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Backup;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
@@ -17,7 +18,7 @@ public sealed class RestoredTransactionTests
 {
     private static readonly string[] Pairs = ["ah", "ou", "ua"];
 
-    [Fact]
+    [Scenario]
     public void No_second_and_no_newest_state_has_half_a_transaction_although_clocks_are_wrong()
     {
         using var scene = new BackupScene(1, nodes: 3);
@@ -42,7 +43,7 @@ public sealed class RestoredTransactionTests
         Assert.True(restored[^1] > restored[0]);
     }
 
-    [Fact]
+    [Scenario]
     public void The_window_does_not_pass_a_transaction_that_is_finished_in_only_one_group()
     {
         using var scene = new BackupScene(1, nodes: 3);
@@ -60,7 +61,7 @@ public sealed class RestoredTransactionTests
         Assert.Equal(1, Restore(scene, Assert.Single(scene.Covered).Until));
     }
 
-    [Fact]
+    [Scenario]
     public void The_newest_state_ends_where_an_unreachable_range_does_and_says_so()
     {
         using var scene = new BackupScene(1);
@@ -73,7 +74,7 @@ public sealed class RestoredTransactionTests
             StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Scenario]
     public void A_segment_that_is_cut_short_covers_no_second_of_a_write_that_it_lacks()
     {
         using var scene = new BackupScene(1);
@@ -86,6 +87,9 @@ public sealed class RestoredTransactionTests
         Add(revision: 3, second: 13, earliest: 13);
         Add(revision: 4, second: 13, earliest: 13);
         Assert.Equal((3UL, 11, 13), (copier.Range.Through, copier.Range.Second, copier.Range.LatestSecond));
+        Assert.Contains("with missing revisions",
+            Assert.Throws<KvBackupException>(() => Add(revision: 6, second: 13, earliest: 13)).Message,
+            StringComparison.Ordinal);
 
         void Add(ulong revision, long second, long earliest) => copier.Add(
             new KvChange(new KvEntry("k", "v", 1, revision, revision, default), second) { EarliestSecond = earliest },
@@ -96,8 +100,7 @@ public sealed class RestoredTransactionTests
     /// <returns>The sum of the pairs' numbers.</returns>
     private static int Restore(BackupScene scene, long? at)
     {
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, at));
         var values = target.Entries("default").ToDictionary(entry => entry.KeyText, entry => entry.ValueText);
         return Pairs.Sum(pair => int.Parse(

@@ -6,7 +6,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 
 public sealed class RestoredTtlTests
 {
-    [Fact]
+    [Scenario]
     public void A_point_in_time_restore_gives_each_key_the_ttl_that_it_had_at_the_recovery_point()
     {
         using var scene = new BackupScene(1);
@@ -19,8 +19,7 @@ public sealed class RestoredTtlTests
         scene.Pass(6);
         scene.Save(3);
 
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, point));
         var restored = target.Entries("default").FindAll(entry => expiries.ContainsKey(entry.KeyText));
         Assert.Equal(expiries.Keys.Order(), restored.Select(entry => entry.KeyText));
@@ -38,7 +37,7 @@ public sealed class RestoredTtlTests
         }
     }
 
-    [Fact]
+    [Scenario]
     public void A_full_backup_keeps_a_key_whose_lease_ended_because_the_key_was_rewritten_during_the_backup()
     {
         using var scene = new BackupScene(1);
@@ -48,9 +47,8 @@ public sealed class RestoredTtlTests
         AssertRestoredWithLease(scene, at: null, "first");
     }
 
-    [Theory]
-    [InlineData(2)]
-    [InlineData(3)]
+    [Scenario(2)]
+    [Scenario(3)]
     public void A_full_backup_keeps_a_key_that_moved_to_another_lease_before_the_old_one_was_revoked(int version)
     {
         using var scene = new BackupScene(1);
@@ -67,8 +65,7 @@ public sealed class RestoredTtlTests
         };
         Done(scene.CreateAsync(scene.Cluster));
 
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, at: null));
         var restored = Assert.Single(target.Entries("default"), entry => entry.KeyText == "leased");
         Assert.Equal(("first", false), (restored.ValueText, restored.Lease.IsNone));
@@ -81,7 +78,7 @@ public sealed class RestoredTtlTests
         }
     }
 
-    [Fact]
+    [Scenario]
     public void A_point_in_time_restore_keeps_the_ttl_of_a_lease_that_ended_before_the_log_could_query_it()
     {
         using var scene = new BackupScene(1);
@@ -98,14 +95,14 @@ public sealed class RestoredTtlTests
     private static void PutWithOwnLease(BackupScene scene, string value)
     {
         var grant = new GrantLease { TimeToLiveUs = 3_600_000_000, EndsWithKeys = true };
-        var lease = Done(scene.Cluster.GrantAsync(grant, "default", "leased"));
+        var lease = new KvLeaseId((ulong)StandbyScene
+            .ResultOf(scene.World, scene.World.RangeOf("leased").Group, new() { GrantLease = grant }).Number);
         Done(scene.Cluster.PutAsync("default", "leased", value, new KvWriteOptions { Lease = lease }, default));
     }
 
     private static void AssertRestoredWithLease(BackupScene scene, long? at, string value)
     {
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, at));
         var restored = Assert.Single(target.Entries("default"), entry => entry.KeyText == "leased");
         Assert.Equal(value, restored.ValueText);

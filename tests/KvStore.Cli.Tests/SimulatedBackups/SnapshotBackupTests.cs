@@ -1,5 +1,6 @@
 using KvStore.Backup;
 using KvStore.Backup.Full;
+using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Node.Calls;
 using KvStore.StateMachine.Leases;
@@ -14,17 +15,19 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// </summary>
 public sealed class SnapshotBackupTests
 {
-    [Fact]
+    [Scenario]
     public void A_group_whose_lease_table_is_full_is_saved_with_its_newest_lease_id()
     {
         using var scene = new BackupScene(1);
-        var only = Done(scene.Cluster.GrantAsync(new() { TimeToLiveUs = 600_000_000, TableBytesMax = 256 }, "default",
-            "a"));
+        var leases = Array.ConvertAll(["a", "h"],
+            key => Done(scene.Cluster.GrantAsync(TimeSpan.FromMinutes(10), "default", key, default)));
+        scene.Cluster.AreLeaseTablesFull = true;
 
-        Assert.Contains(only, Done(scene.CreateAsync(scene.Cluster)).Manifest.KnownLeases);
+        Assert.Equivalent(leases.Select(lease => lease.Value),
+            Done(scene.CreateAsync(scene.Cluster)).Manifest.KnownLeases.Select(lease => lease.Value));
     }
 
-    [Fact]
+    [Scenario]
     public void Writes_during_the_backup_are_in_no_range_and_its_hold_ends_with_it()
     {
         using var scene = NewScene();
@@ -37,7 +40,7 @@ public sealed class SnapshotBackupTests
         Assert.True(CompactRevision(scene) > backup.Manifest.Ranges[0].Revision);
     }
 
-    [Fact]
+    [Scenario]
     public void An_interrupted_backup_resumes_at_its_snapshot()
     {
         using var scene = NewScene();
@@ -47,7 +50,7 @@ public sealed class SnapshotBackupTests
         Assert.Equal(["first", "first"], Restore(scene));
     }
 
-    [Fact]
+    [Scenario]
     public void The_hold_of_an_interrupted_backup_expires_and_all_ranges_are_then_read_again()
     {
         using var scene = NewScene();
@@ -63,7 +66,7 @@ public sealed class SnapshotBackupTests
         Assert.Equal(["second", "second"], Restore(scene));
     }
 
-    [Fact]
+    [Scenario]
     public void Below_cluster_version_3_each_range_has_its_own_snapshot()
     {
         using var scene = NewScene();
@@ -76,7 +79,7 @@ public sealed class SnapshotBackupTests
         Assert.Equal(["first", "second"], Restore(scene));
     }
 
-    [Fact]
+    [Scenario]
     public void An_upgrade_during_the_backup_fails_it_and_the_next_run_reads_one_snapshot_despite_a_stale_map()
     {
         using var scene = NewScene();
@@ -93,15 +96,19 @@ public sealed class SnapshotBackupTests
         Assert.Equal(["second", "second"], Restore(scene));
     }
 
-    [Fact]
+    [Scenario]
     public void A_backup_has_the_keyspaces_that_the_map_of_a_lagging_node_lacks()
     {
         using var scene = NewScene();
-        scene.Cluster.NewerKeyspace = "default";
+        scene.Cluster.EditMap = map => map with
+        {
+            Revision = 0, Ranges = [.. map.Ranges.Where(range => range.Keyspace != "default")],
+            Keyspaces = [.. map.Keyspaces.Where(keyspace => keyspace.Name != "default")],
+        };
         Assert.Contains("default", Done(scene.CreateAsync(scene.Cluster)).Manifest.Keyspaces);
     }
 
-    [Fact]
+    [Scenario]
     public void A_backup_that_loses_every_snapshot_fails_with_the_remedy()
     {
         using var scene = NewScene(heldBytesMax: 1);
@@ -110,9 +117,8 @@ public sealed class SnapshotBackupTests
         Assert.Contains("BackupHistoryMebibytesMax", error.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [Scenario(false)]
+    [Scenario(true)]
     public void A_key_that_moves_to_another_lease_is_kept_although_its_old_lease_is_revoked(bool beforeLeasesAreRead)
     {
         using var scene = NewScene();
@@ -142,6 +148,28 @@ public sealed class SnapshotBackupTests
             scene.Pass(1);
             Assert.Null(Done(scene.Cluster.FindLeaseAsync(old, default)));
         }
+    }
+
+    [Scenario]
+    public void A_slow_download_does_not_hold_up_the_other_ranges()
+    {
+        using var scene = new BackupScene(1);
+        var ranges = scene.Cluster.Ranges.FindAll(range => range.Keyspace == "default");
+        foreach (var range in ranges)
+            Done(scene.Cluster.PutAsync("default", (byte[])[.. range.Keys.Start.Span, 1], "value", null, default));
+        Done(scene.CreateAsync(scene.Cluster));
+        using var target = scene.NewCluster();
+        var source = scene.Source(at: null);
+        var slow = source.Full.Files.First(file => file.Range == ranges[0].Id).Name;
+        scene.Storage.Reading = (name, _) =>
+            name.EndsWith(slow, StringComparison.Ordinal) ? new TaskCompletionSource().Task : Task.CompletedTask;
+
+        var restore =
+            new Restorer(target, RestoreTarget.WholeCluster, scene, scene.Notices).RunAsync(source, null, default);
+
+        Assert.False(restore.IsCompleted);
+        Assert.True(ranges.Count > 1);
+        Assert.Equal(ranges.Count - 1, target.Entries("default").Count(entry => entry.ValueText == "value"));
     }
 
     private static BackupScene NewScene(long heldBytesMax = 1 << 30)
@@ -178,8 +206,7 @@ public sealed class SnapshotBackupTests
 
     private static List<string> Restore(BackupScene scene)
     {
-        using var world = scene.NewCluster();
-        var target = new SimulatedCluster(world, scene.Life);
+        using var target = scene.NewCluster();
         Done(scene.RestoreAsync(target, at: null));
         return [.. target.Entries("default").Where(entry => entry.KeyText.EndsWith("/kept", StringComparison.Ordinal))
             .Select(entry => entry.ValueText)];

@@ -12,7 +12,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 
 public sealed class StandbyFollowerTests
 {
-    [Fact]
+    [Scenario]
     public void A_follower_that_is_killed_after_any_step_is_continued_by_the_next()
     {
         using var scene = new StandbyScene();
@@ -26,7 +26,7 @@ public sealed class StandbyFollowerTests
                 && position.Begun == position.Applied)
                 scene.Check(position.Applied);
         }
-        scene.Source.Cluster.Users = ((SimulatedCluster)scene.Primary.Cluster).Users = [2];
+        scene.Source.Cluster.Users = ((SteppedCluster)scene.Primary.Cluster).Users = [2];
         scene.Follower = scene.NewFollower();
         scene.Follow(3);
 
@@ -36,7 +36,7 @@ public sealed class StandbyFollowerTests
     }
 
     /// <summary>A keyspace that the backup has found late has such writes.</summary>
-    [Fact]
+    [Scenario]
     public void A_kept_keyspace_gets_the_writes_of_unseen_segments_that_precede_the_position()
     {
         using var scene = new StandbyScene();
@@ -57,7 +57,7 @@ public sealed class StandbyFollowerTests
         Assert.NotNull(scene.Find("a/late"));
     }
 
-    [Fact]
+    [Scenario]
     public void A_standby_refuses_writes_leases_and_locks()
     {
         using var scene = new StandbyScene();
@@ -69,7 +69,7 @@ public sealed class StandbyFollowerTests
         Assert.Equal(NodeErrorReason.Standby, scene.ReasonOf(new() { AcquireLock = new AcquireLock { Lock = "a" } }));
     }
 
-    [Fact]
+    [Scenario]
     public void Keys_and_leases_expire_only_after_the_promotion()
     {
         using var scene = new StandbyScene();
@@ -94,7 +94,7 @@ public sealed class StandbyFollowerTests
         Assert.Null(scene.Find("a/leased"));
     }
 
-    [Fact]
+    [Scenario]
     public void A_replaced_follower_and_a_delayed_call_write_nothing()
     {
         using var scene = new StandbyScene();
@@ -114,9 +114,8 @@ public sealed class StandbyFollowerTests
         Assert.Null(scene.Find("a/late"));
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
+    [Scenario(true)]
+    [Scenario(false)]
     public void After_a_gap_the_next_full_backup_replaces_the_content(bool isPruned)
     {
         using var scene = new StandbyScene();
@@ -149,7 +148,7 @@ public sealed class StandbyFollowerTests
         scene.Check(scene.Promote(scene.Backup));
     }
 
-    [Fact]
+    [Scenario]
     public void Unchanged_users_are_imported_again_after_a_gap()
     {
         using var scene = new StandbyScene();
@@ -163,7 +162,7 @@ public sealed class StandbyFollowerTests
         Assert.Equal([1], scene.Cluster.Users);
     }
 
-    [Fact]
+    [Scenario]
     public void A_closed_primary_finishes_a_revocation_and_refuses_changes_to_users_and_quotas()
     {
         using var scene = new StandbyScene();
@@ -185,7 +184,7 @@ public sealed class StandbyFollowerTests
             new() { ChangeClusterMap = new() { SetKeyspaceQuota = new() { KeyspaceId = 1, Bytes = 1 } } }));
     }
 
-    [Fact]
+    [Scenario]
     public void A_delayed_standby_stays_behind_and_is_promoted_to_a_chosen_time()
     {
         using var scene = new StandbyScene();
@@ -205,7 +204,7 @@ public sealed class StandbyFollowerTests
         scene.Check(point);
     }
 
-    [Fact]
+    [Scenario]
     public void A_cluster_with_keys_does_not_become_a_standby()
     {
         using var scene = new StandbyScene();
@@ -215,26 +214,32 @@ public sealed class StandbyFollowerTests
         Assert.Equal(4, StandbyScene.CountOpenRanges(scene.World));
     }
 
-    [Fact]
+    [Scenario]
     public void Verify_finds_a_missing_user_index_and_keyspace()
     {
         using var scene = new StandbyScene();
         scene.Source.Cluster.Users = [1];
         scene.Follow(5);
-        var primary = (SimulatedCluster)scene.Primary.Cluster;
+        var primary = (SteppedCluster)scene.Primary.Cluster;
         scene.Cluster.Users = [];
         primary.Users = [1];
-        primary.Keyspaces[0] = primary.Keyspaces[0] with { Indexes = [new("a/", "name", new KvIndexField("/name"))] };
-        primary.Keyspaces.Add(new(9, "new", KvSharding.Anywhere));
-        primary.Ranges.Add(new(99, 1, 1, "new", KvRange.All));
+        KvIndexDefinition index = new("a/", "name", new KvIndexField("/name"));
+        primary.EditMap = map => map with
+        {
+            Keyspaces =
+            [
+                .. map.Keyspaces.Select(each => each.Name == "default" ? each with { Indexes = [index] } : each),
+                new(9, "new", KvSharding.Anywhere),
+            ],
+            Ranges = [.. map.Ranges, new(99, 1, 1, "new", KvRange.All)],
+        };
 
         Assert.Equal(
-            [$"index 'name' on 'a/' of '{primary.Keyspaces[0].Name}' is missing", "keyspace 'new' is missing",
-                "user '1' is missing"],
+            ["index 'name' on 'a/' of 'default' is missing", "keyspace 'new' is missing", "user '1' is missing"],
             scene.Verify().Examples.Select(difference => $"{difference.Definition} {difference.Description}"));
     }
 
-    [Fact]
+    [Scenario]
     public void Verify_finds_a_missing_an_extra_and_a_changed_key()
     {
         using var scene = new StandbyScene();

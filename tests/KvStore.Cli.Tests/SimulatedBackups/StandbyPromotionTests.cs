@@ -8,11 +8,11 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 
 public sealed class StandbyPromotionTests
 {
-    [Fact]
+    [Scenario]
     public void A_promotion_that_is_killed_after_any_step_can_be_repeated()
     {
         using var scene = new StandbyScene();
-        scene.Source.Cluster.Role = new() { PredecessorIds = ["earlier"] };
+        scene.Source.Cluster.EditMap = map => map with { Role = new() { PredecessorIds = ["earlier"] } };
         scene.Follow(5);
         scene.Source.Save(3);
         var steps = 1;
@@ -29,7 +29,7 @@ public sealed class StandbyPromotionTests
         Assert.True(scene.Follower.IsDone);
     }
 
-    [Fact]
+    [Scenario]
     public void A_second_that_was_begun_is_finished_from_the_location_or_refused()
     {
         using var scene = new StandbyScene();
@@ -42,7 +42,7 @@ public sealed class StandbyPromotionTests
         scene.Check(scene.Promote(scene.Backup));
     }
 
-    [Fact]
+    [Scenario]
     public void The_backup_of_a_replaced_primary_stops()
     {
         using var scene = new StandbyScene();
@@ -54,7 +54,7 @@ public sealed class StandbyPromotionTests
             Assert.Throws<KvBackupException>(() => scene.Source.Save(1)).Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Scenario]
     public void A_switchover_that_is_killed_after_any_step_leaves_at_most_one_cluster_open_and_loses_nothing()
     {
         using var scene = new StandbyScene();
@@ -78,12 +78,12 @@ public sealed class StandbyPromotionTests
         void SwitchOver() => Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, Wait, default));
     }
 
-    [Fact]
+    [Scenario]
     public void A_switchover_is_not_finished_after_the_primary_was_reopened()
     {
         using var scene = new StandbyScene();
         scene.Follow(5);
-        var site = (SimulatedSite)scene.Standby.Changes;
+        var site = (SteppedSite)scene.Standby.Changes;
         site.RefusesRestore = true;
         Assert.Contains("too late", Assert.Throws<KvBackupException>(SwitchOver).Message, StringComparison.Ordinal);
         site.RefusesRestore = false;
@@ -98,25 +98,25 @@ public sealed class StandbyPromotionTests
     }
 
     /// <summary>Such a map may lack a keyspace that was created just before the primary was closed.</summary>
-    [Fact]
+    [Scenario]
     public void A_switchover_does_not_trust_a_cluster_map_from_before_the_primary_was_closed()
     {
         using var scene = new StandbyScene();
         scene.Follow(5);
-        var primary = (SimulatedCluster)scene.Primary.Cluster;
-        primary.Role = new();
+        var primary = (SteppedCluster)scene.Primary.Cluster;
+        primary.EditMap = map => map with { Role = new() };
 
         Assert.Contains("outdated cluster map", Assert.Throws<KvBackupException>(SwitchOver).Message,
             StringComparison.Ordinal);
         Assert.Equal(0, CountOpenRanges(scene.World));
-        primary.Role = null;
+        primary.EditMap = map => map;
         SwitchOver();
         scene.Check(scene.Source.Second + 1);
 
         void SwitchOver() => Done(scene.Switchover.RunAsync(scene.Primary, scene.Backup, Wait, default));
     }
 
-    [Fact]
+    [Scenario]
     public void A_switchover_does_not_close_a_primary_whose_backup_is_not_running()
     {
         using var scene = new StandbyScene();

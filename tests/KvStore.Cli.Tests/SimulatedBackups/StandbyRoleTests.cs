@@ -15,7 +15,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// </summary>
 public sealed class StandbyRoleTests
 {
-    [Fact]
+    [Scenario]
     public void Only_the_current_follower_changes_definitions_and_users_and_prepares_a_restore()
     {
         using var scene = new StandbyScene();
@@ -43,7 +43,7 @@ public sealed class StandbyRoleTests
         ];
     }
 
-    [Fact]
+    [Scenario]
     public void A_standby_that_copies_no_users_accepts_changes_to_its_own()
     {
         using var scene = new StandbyScene();
@@ -53,7 +53,7 @@ public sealed class StandbyRoleTests
         Assert.Equal(CommandStatus.Ok, ResultOf(scene.World, GroupId.Meta, new() { ChangeUsers = new() }).Status);
     }
 
-    [Fact]
+    [Scenario]
     public void A_unique_index_accepts_no_new_value_between_the_promotion_and_the_end_of_its_build()
     {
         using var scene = new StandbyScene();

@@ -2,6 +2,7 @@ using KvStore.Backup;
 using KvStore.Backup.Standby;
 using KvStore.Client;
 using KvStore.Client.Standby;
+using KvStore.Metamorphic.Stack;
 using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Raft;
@@ -23,15 +24,9 @@ internal sealed class StandbyScene : IDisposable
     public StandbyScene(ulong seed = 1)
     {
         Source = new BackupScene(seed);
-        SimulatedSite.Of(Source.Cluster);
-        World = new VirtualCluster(seed + 1, nodes: 1, beside: Source.World)
-        {
-            Configure = options => options with { Token = "standby" },
-        };
-        World.Nodes[0].Start();
-        World.WaitUntilReady();
-        Cluster = new SimulatedCluster(World, Life);
-        (Standby, Primary) = (SimulatedSite.Of(Cluster), SimulatedSite.Of(new SimulatedCluster(Source.World, Life)));
+        Cluster = new(new(seed + 1, nodes: 1, options => options with { Token = "standby" }, Source.World), Life);
+        Standby = new SteppedSite(Cluster, Source.Notices).Site;
+        Primary = new SteppedSite(new(Source.Cluster.Connection, Life), Source.Notices).Site;
         Follower = NewFollower();
     }
 
@@ -40,8 +35,8 @@ internal sealed class StandbyScene : IDisposable
     /// <summary>Injects failures into the follower and the other standby commands, but not into the backup.</summary>
     public KvctlLife Life { get; } = new();
 
-    public VirtualCluster World { get; }
-    public SimulatedCluster Cluster { get; }
+    public VirtualCluster World => Cluster.World;
+    public SteppedCluster Cluster { get; }
     public Site Standby { get; }
     public Site Primary { get; }
     public StandbyFollower Follower { get; set; }

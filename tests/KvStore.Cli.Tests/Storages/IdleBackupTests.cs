@@ -3,6 +3,7 @@ using KvStore.Backup.Catalog;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Progress;
 using KvStore.Cli.Tests.SimulatedBackups;
+using KvStore.Metamorphic.Stack;
 using KvStore.Simulation.World;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
@@ -11,15 +12,17 @@ namespace KvStore.Cli.Tests.Storages;
 /// <summary>A continuous backup of an idle cluster into a store that charges per request.</summary>
 public sealed class IdleBackupTests : IDisposable
 {
-    private readonly VirtualCluster _world = VirtualCluster.Started(1, 1, options => options);
-    private readonly SimulatedCluster _cluster;
+    private readonly VirtualCluster _world;
+    private readonly SteppedCluster _cluster;
     private readonly MemoryStorage _storage;
     private readonly ContinuousBackup _run;
 
     public IdleBackupTests()
     {
-        var (life, clock) = (new KvctlLife(), new Clock(_world));
-        _cluster = new SimulatedCluster(_world, life);
+        var life = new KvctlLife();
+        _cluster = new(new VirtualConnection(1, 1, options => options), life);
+        _world = _cluster.World;
+        var clock = _cluster.Connection.Time;
         _storage = new MemoryStorage(life, clock) { ChargesPerRequest = true };
         var options = new KvContinuousBackupOptions { FullBackupInterval = TimeSpan.FromMinutes(5) };
         _run = new ContinuousBackup(_cluster, _storage, null, options, clock, new Notices(Assert.Fail, Assert.Fail));
@@ -38,7 +41,7 @@ public sealed class IdleBackupTests : IDisposable
         _world.Dispose();
     }
 
-    [Fact]
+    [Scenario]
     public void It_adds_no_object_and_the_nodes_report_that_it_is_up_to_date()
     {
         Step(2);
@@ -52,7 +55,7 @@ public sealed class IdleBackupTests : IDisposable
         Assert.InRange(Assert.Single(Windows).Until, Second - 11, Second);
     }
 
-    [Fact]
+    [Scenario]
     public void A_write_a_change_of_users_and_a_full_backup_become_restorable_at_once()
     {
         Assert.Single(RecoveryWindow.Merge(Windows));
@@ -82,14 +85,5 @@ public sealed class IdleBackupTests : IDisposable
             _world.RunFor(TimeSpan.FromSeconds(5));
             Done(_run.StepAsync(default));
         }
-    }
-
-    private sealed class Clock(VirtualCluster world) : TimeProvider
-    {
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override DateTimeOffset GetUtcNow() => world.WallClock;
-
-        public override long GetTimestamp() => world.WallClock.Ticks;
     }
 }

@@ -5,7 +5,6 @@ using KvStore.Backup.Full;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Standby;
-using KvStore.Cli.Tests.SimulatedBackups;
 using KvStore.Metamorphic.Stack;
 
 namespace KvStore.Metamorphic.Disturbances;

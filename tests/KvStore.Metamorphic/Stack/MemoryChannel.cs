@@ -11,12 +11,22 @@ internal sealed class MemoryChannel(Func<NodeServer?> server) : ChannelBase("mem
 {
     public override CallInvoker CreateCallInvoker() => new Invoker(server);
 
+    private static RpcException NodeIsDown() => new(new Status(StatusCode.Unavailable, "the node is down",
+        new HttpRequestException(HttpRequestError.ConnectionError)));
+
+    /// <summary>As in gRPC, a refused connection fails the first read, and not the start of the call.</summary>
+    private sealed class RefusedStream<T> : IAsyncStreamReader<T>
+    {
+        public T Current => throw new InvalidOperationException("The stream has no message.");
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromException<bool>(NodeIsDown());
+    }
+
     private sealed class Invoker(Func<NodeServer?> findServer) : CallInvoker
     {
         private static readonly Task<Metadata> NoHeaders = Task.FromResult(Metadata.Empty);
 
-        private NodeServer Server => findServer() ?? throw new RpcException(new Status(StatusCode.Unavailable,
-            "the node is down", new HttpRequestException(HttpRequestError.ConnectionError)));
+        private NodeServer Server => findServer() ?? throw NodeIsDown();
 
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
             Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
@@ -36,7 +46,9 @@ internal sealed class MemoryChannel(Func<NodeServer?> server) : ChannelBase("mem
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
             Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
         {
-            var server = Server;
+            if (findServer() is not { } server)
+                return new(new RefusedStream<TResponse>(), NoHeaders, static () => NodeIsDown().Status,
+                    static () => Metadata.Empty, static () => { });
             var call = server.Invoker.AsyncServerStreamingCall(Wire.Raw(method), host, WithoutDeadline(options),
                 method.RequestMarshaller.Encode(request));
             return new(Responses(call.ResponseStream, method.ResponseMarshaller, server), NoHeaders, call.GetStatus,

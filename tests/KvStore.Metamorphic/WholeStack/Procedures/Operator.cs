@@ -1,6 +1,6 @@
 using System.CommandLine;
 using KvStore.Cli;
-using KvStore.Cli.Tests.SimulatedBackups;
+using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Procedures;

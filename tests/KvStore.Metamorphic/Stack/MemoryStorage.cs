@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using KvStore.Backup.Storage;
 
-namespace KvStore.Cli.Tests.SimulatedBackups;
+namespace KvStore.Metamorphic.Stack;
 
 /// <summary>In-memory backup storage whose calls complete synchronously.</summary>
 internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackupStorage

@@ -1,4 +1,4 @@
-namespace KvStore.Cli.Tests.SimulatedBackups;
+namespace KvStore.Metamorphic.Stack;
 
 /// <summary>
 /// Counts kvctl's steps and injects a failure right after a chosen step, before kvctl learns the outcome. A step is any

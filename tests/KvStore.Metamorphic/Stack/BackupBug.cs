@@ -1,4 +1,4 @@
-namespace KvStore.Cli.Tests.SimulatedBackups;
+namespace KvStore.Metamorphic.Stack;
 
 /// <summary>
 /// Bugs known from other systems, injected between kvctl and its storage or cluster to verify that the checks detect

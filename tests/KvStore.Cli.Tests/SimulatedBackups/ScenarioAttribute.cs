@@ -1,0 +1,8 @@
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>Marks a test that <see cref="ScenarioTests"/> runs, once for each attribute, with its arguments.</summary>
+[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
+internal sealed class ScenarioAttribute(params object[] arguments) : Attribute
+{
+    public object[] Arguments => arguments;
+}
