@@ -200,15 +200,17 @@ public sealed class KvBackupStore : IDisposable
         var source =
             await RestoreSourceSelector.SelectAsync(_storage, target, options.RecoveryPoint?.ToUnixTimeSeconds(), _key,
                 _time.GetUtcNow(), _notices, cancellationToken).ConfigureAwait(false);
-        if (options.Users == KvRestoreUsers.Only) _notices.Inform($"restoring the users of {source.Describe()}");
-        var result = options.Users == KvRestoreUsers.Only ? source.ToResult(0)
-            : await new Restorer(cluster, target, _time, _notices)
-            {
-                Keyspaces = new KeyspaceRestorer(client, target, _time, _notices),
-            }.RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
-        if (target.IsWholeCluster && options.Users != KvRestoreUsers.Without)
-            await UserRestorer.RunAsync(client.Users, source, options.Users, cancellationToken).ConfigureAwait(false);
-        return result;
+        if (options.Users == KvRestoreUsers.Only)
+        {
+            _notices.Inform($"restoring the users of {source.Describe()}");
+            await UserRestorer.RunAloneAsync(client.Users, source, cancellationToken).ConfigureAwait(false);
+            return source.ToResult(0);
+        }
+        return await new Restorer(cluster, target, _time, _notices)
+        {
+            Keyspaces = new KeyspaceRestorer(client, target, _time, _notices),
+            Users = target.IsWholeCluster && options.Users != KvRestoreUsers.Without ? client.Users : null,
+        }.RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Closes the connections to the object store, if there are any.</summary>

@@ -16,9 +16,18 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     private const string Keyspace = "system";
     private const string Prefix = "restore";
     private const string CreatesSuffix = " creates";
+    private const string WrittenSeparator = " written ";
+
+    /// <summary>How long the marker stays if the restored users keep the restore from deleting it.</summary>
+    private static readonly TimeSpan LastStepTimeToLive = TimeSpan.FromHours(1);
 
     private readonly string _key =
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
+    private string _progress = "";
+    private bool _canExpire;
+
+    /// <summary>The number of restored keys if only the users remain to be restored, otherwise null.</summary>
+    public long? WrittenKeys { get; private set; }
 
     /// <summary>
     /// Whether the restore applies the saved keyspace definitions, such as quotas, to the target. A restore of one
@@ -37,15 +46,19 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     {
         var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         RequireSuitable(source, map);
+        _canExpire = ClusterFeature.KeyTtl.IsEnabledAt(map.ClusterVersion);
         var identity = $"{source.Full.ClusterId} {source.Folder.Name} {target.Keyspace} "
             + $"{Convert.ToHexStringLower(target.Prefix.Span)} "
             + $"{(source.At is { } at ? RecoveryPoints.Format(at) : "newest")} ";
         if (await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) is { } started)
         {
             var creates = started.EndsWith(CreatesSuffix, StringComparison.Ordinal);
-            var progress = creates ? started[..^CreatesSuffix.Length] : started;
-            if (!progress.StartsWith(identity, StringComparison.Ordinal)
-                || !int.TryParse(progress.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
+            _progress = creates ? started[..^CreatesSuffix.Length] : started;
+            if (_progress.Split(WrittenSeparator) is [var head, var count]
+                && long.TryParse(count, NumberStyles.None, null, out var written))
+                (_progress, WrittenKeys) = (head, written);
+            if (!_progress.StartsWith(identity, StringComparison.Ordinal)
+                || !int.TryParse(_progress.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
                 || segments > source.Segments.Count)
                 throw new KvBackupException(KvBackupError.Failed,
                     $"a different restore into this target is unfinished ({started}). Run that restore again, or "
@@ -63,12 +76,34 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
                 .ConfigureAwait(false);
         else RestoresDefinitions = KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
         var suffix = RestoresDefinitions && !target.IsWholeCluster ? CreatesSuffix : "";
-        await cluster.PutAsync(Keyspace, _key, $"{identity}{source.Segments.Count}{suffix}", null, cancellationToken)
-            .ConfigureAwait(false);
+        _progress = $"{identity}{source.Segments.Count}";
+        await cluster.PutAsync(Keyspace, _key, _progress + suffix, null, cancellationToken).ConfigureAwait(false);
         return source;
     }
 
-    public Task EndAsync(CancellationToken cancellationToken) => cluster.DeleteAsync(Keyspace, _key, cancellationToken);
+    /// <summary>
+    /// Records that only the users remain. The marker may outlive their import, and a repeated restore must then not
+    /// write the keys again, because clients may have changed them.
+    /// </summary>
+    public Task EndKeysAsync(long written, CancellationToken cancellationToken)
+    {
+        WrittenKeys = written;
+        return cluster.PutAsync(Keyspace, _key, $"{_progress}{WrittenSeparator}{written}",
+            _canExpire ? new KvWriteOptions { TimeToLive = LastStepTimeToLive } : null, cancellationToken);
+    }
+
+    public async Task EndAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await cluster.DeleteAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPermissionDeniedException) when (WrittenKeys is not null)
+        {
+            notices.Inform("the restore is complete. The restored users do not permit it to delete its marker, "
+                + (_canExpire ? "which expires in an hour" : $"so run: kvctl del --keyspace {Keyspace} {_key}"));
+        }
+    }
 
     private void RequireSuitable(RestoreSource source, KvClusterMap map)
     {
@@ -95,8 +130,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             if (count == 0) continue;
             throw new KvBackupException(KvBackupError.Failed, target.IsWholeCluster
                 ? $"the cluster is not empty: keyspace '{name}' has {count} keys. Restore into a new cluster, or "
-                    + "restore only a prefix (kvctl: --prefix). If a restore was interrupted after its last key, only "
-                    + "its users remain to be restored (kvctl: --users only)."
+                    + "restore only a prefix (kvctl: --prefix). If an earlier restore wrote these keys, at most its "
+                    + "users remain to be restored (kvctl: --users only)."
                 : $"keyspace '{name}' has {count} keys that begin with '{target.As}'. Delete them, or restore under "
                     + "another prefix (kvctl: --as).");
         }

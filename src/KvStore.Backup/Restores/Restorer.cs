@@ -4,6 +4,7 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Leases;
+using KvStore.Client.Users;
 
 namespace KvStore.Backup.Restores;
 
@@ -58,6 +59,9 @@ internal sealed class Restorer
     /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
     public KeyspaceRestorer? Keyspaces { get; init; }
 
+    /// <summary>Receives the saved users after the last key. If it is null, the users are not restored.</summary>
+    public IKvUsers? Users { get; init; }
+
     /// <exception cref="KvBackupException">The target is not suitable, or a key could not be written.</exception>
     public async Task<KvRestoreResult> RunAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
         CancellationToken cancellationToken)
@@ -66,20 +70,16 @@ internal sealed class Restorer
         _notices.Inform($"restoring {source.Describe()}");
         _recoveryPoint = source.At is { } at
             ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.Last?.Written;
-        var keyspaces = _marker.RestoresDefinitions ? Keyspaces : null;
         try
         {
-            if (keyspaces is not null)
-                await keyspaces.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
-            if (Keyspaces is not null)
-                _decided.UnionWith(await Keyspaces.RestoreEtcdAsync(source, cancellationToken).ConfigureAwait(false));
-            _batcher.Written = _decided.Count;
-            await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
-            // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
-            if (Keyspaces is not null)
-                await Keyspaces.BuildIndexesAsync(source, cancellationToken).ConfigureAwait(false);
-            if (keyspaces is not null)
-                await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
+            if (_marker.WrittenKeys is { } written) _batcher.Written = written;
+            else await RestoreKeyspacesAsync(source, progress, cancellationToken).ConfigureAwait(false);
+            if (Users is not null
+                && await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..] saved)
+            {
+                await _marker.EndKeysAsync(_batcher.Written, cancellationToken).ConfigureAwait(false);
+                await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
+            }
             await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
@@ -93,6 +93,22 @@ internal sealed class Restorer
             _notices.Warn("no keys were restored: the backup has none" + (_target.IsWholeCluster ? ""
                 : $" that begin with '{_target.Prefix}' in keyspace '{_target.Keyspace}'"));
         return source.ToResult(_batcher.Written);
+    }
+
+    private async Task RestoreKeyspacesAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
+        CancellationToken cancellationToken)
+    {
+        var keyspaces = _marker.RestoresDefinitions ? Keyspaces : null;
+        if (keyspaces is not null)
+            await keyspaces.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
+        if (Keyspaces is not null)
+            _decided.UnionWith(await Keyspaces.RestoreEtcdAsync(source, cancellationToken).ConfigureAwait(false));
+        _batcher.Written = _decided.Count;
+        await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
+        // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
+        if (Keyspaces is not null) await Keyspaces.BuildIndexesAsync(source, cancellationToken).ConfigureAwait(false);
+        if (keyspaces is not null)
+            await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task RestoreAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,

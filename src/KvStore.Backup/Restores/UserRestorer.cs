@@ -6,18 +6,23 @@ namespace KvStore.Backup.Restores;
 /// <summary>Restores users and roles. This comes last, because the users may lock the restoring client out.</summary>
 internal static class UserRestorer
 {
-    /// <exception cref="KvBackupException">The requested users do not exist, or the import failed.</exception>
-    public static async Task RunAsync(IKvUsers users, RestoreSource source, KvRestoreUsers requested,
-        CancellationToken cancellationToken)
+    /// <exception cref="KvBackupException">The backup has no users.</exception>
+    public static async Task RunAloneAsync(IKvUsers users, RestoreSource source, CancellationToken cancellationToken)
     {
         var saved = await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false);
-        if (saved.Length == 0 && requested == KvRestoreUsers.Only)
+        if (saved.Length == 0)
             throw new KvBackupException(KvBackupError.NotFound, $"{source.Folder.Path} has no users");
+        await users.ImportAsync(saved, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <exception cref="KvBackupException">The import failed.</exception>
+    public static async Task RunAfterKeysAsync(IKvUsers users, byte[] saved, CancellationToken cancellationToken)
+    {
         try
         {
-            if (saved.Length > 0) await users.ImportAsync(saved, cancellationToken).ConfigureAwait(false);
+            await users.ImportAsync(saved, cancellationToken).ConfigureAwait(false);
         }
-        catch (KvException e) when (requested == KvRestoreUsers.With)
+        catch (KvException e)
         {
             throw new KvBackupException(KvBackupError.Failed,
                 $"all keys are restored, but not the users (kvctl: repeat with --users only): {e.Message}", e);

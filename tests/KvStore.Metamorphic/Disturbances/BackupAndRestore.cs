@@ -69,9 +69,8 @@ internal sealed class BackupAndRestore(TestCluster cluster)
             Notices, default);
         await new Restorer(new ConnectedCluster(client), target, cluster.Time, Notices)
         {
-            Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices),
+            Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices), Users = client.Users,
         }.RunAsync(source, null, default);
-        await UserRestorer.RunAsync(client.Users, source, KvRestoreUsers.With, default);
     }
 
     private async Task FollowAndPromoteAsync(Func<Task> disturb)
