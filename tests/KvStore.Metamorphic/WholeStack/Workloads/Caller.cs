@@ -9,6 +9,9 @@ internal sealed class Caller(StackWorld world, KvClient client, string name, Tim
 {
     public KvClient Client => client;
 
+    /// <summary>Returns the caller for an operation that the SDK polls, and that may wait this long.</summary>
+    public Caller Allowing(TimeSpan wait) => new(world, client, name, bound + wait);
+
     /// <summary>Makes a call without a result.</summary>
     public Task<Attempt<bool>> DoAsync(string what, Func<Task> call, Func<KvException, bool>? isAnswer = null) =>
         TryAsync(what, async () =>

@@ -9,6 +9,9 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// </summary>
 internal sealed class Keyspaces(StackWorld world) : Workload(world)
 {
+    /// <summary>How long a drop waits for a continuous backup to save the keyspace's last changes.</summary>
+    private static readonly TimeSpan BackupTimeout = TimeSpan.FromSeconds(30);
+
     private readonly Dictionary<Caller, string> _names = [];
     /// <summary>The keyspaces whose drop has been requested, and may take effect at any time.</summary>
     private readonly HashSet<ulong> _doomed = [];
@@ -36,8 +39,9 @@ internal sealed class Keyspaces(StackWorld world) : Workload(world)
         await World.PassUpToAsync(2);
         if (World.Random.Chance(40)) return;
         _doomed.Add(created.Id);
-        if (!(await caller.DoAsync($"drop {name}", () => client.Keyspaces.DropAsync(created), IsDropped)).IsDone)
-            return;
+        var drop = await caller.Allowing(BackupTimeout)
+            .DoAsync($"drop {name}", () => client.Keyspaces.DropAsync(created), IsDropped);
+        if (!drop.IsDone) return;
         var read = await caller.TryAsync($"get in {name}", () => keys.GetAsync(key).AsTask(), IsDropped);
         Require(!put.IsDone || read.Value is null, () => $"{key} is readable after the drop of {name}");
     }

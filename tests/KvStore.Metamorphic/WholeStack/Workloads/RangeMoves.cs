@@ -6,6 +6,9 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// <summary>Splits and moves the ranges that the other workloads use.</summary>
 internal sealed class RangeMoves(StackWorld world) : Workload(world)
 {
+    /// <summary>How long a hand-off may copy, which includes waiting for the target's unresponsive replicas.</summary>
+    private static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(30);
+
     private int _splits;
 
     public override async Task PrepareAsync(Caller caller)
@@ -21,7 +24,7 @@ internal sealed class RangeMoves(StackWorld world) : Workload(world)
         var key = AnyKey(World.Random.Chance(50) ? $"new-{_splits++:D3}"
             : World.Random.Pick(["account/2", "counter", "leased", "register", "user/3", "watched"]));
         var group = 1 + (ulong)World.Random.Next(core.Shape.DataGroups);
-        await caller.DoAsync($"split or move at {key}", () => World.Random.Chance(70)
+        await caller.Allowing(CopyTimeout).DoAsync($"split or move at {key}", () => World.Random.Chance(70)
             ? cluster.SplitRangeAsync(key, new() { TargetGroup = group })
             : cluster.MoveRangeAsync(core.RangeOf(key)!.Id.Value, group),
             error => error is KvPreconditionFailedException or KvInvalidArgumentException or KvNotFoundException);

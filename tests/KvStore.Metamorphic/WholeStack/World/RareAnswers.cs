@@ -32,7 +32,11 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
         if (method.InFrames && Occurs(_overloaded))
             throw new NodeException(NodeErrorCode.ResourceExhausted, "an injected overload");
         if (method.FullName == Watch && Occurs(_stuck))
-            while (AreEnabled) await Task.Delay(TimeSpan.FromMilliseconds(100), world.Application);
+        {
+            // The virtual timer belongs to the node's process, so it freezes and ends with the node.
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100), world.Application);
+            while (AreEnabled) await timer.WaitForNextTickAsync();
+        }
         var response = await serve();
         if (method.MayWrite && Occurs(_unknown))
             throw new NodeException(new(NodeErrorCode.Unavailable, "an injected loss") { OutcomeUnknown = true });
