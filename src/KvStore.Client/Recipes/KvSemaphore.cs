@@ -82,7 +82,7 @@ public sealed class KvSemaphore
         options ??= new();
         var started = _time.GetTimestamp();
         if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
-            && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
+            && await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false) is { } permit)
             return permit;
         for (var attempt = 1; ; attempt++)
         {
@@ -96,6 +96,7 @@ public sealed class KvSemaphore
 
     /// <summary>Takes a permit if one is available, without waiting.</summary>
     /// <returns>The permit, or null if none is available.</returns>
+    /// <exception cref="KvTimeoutException">The permit's lease kept expiring before it could be returned.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvLock?> TryAcquireAsync(KvLockOptions? options = null,
@@ -157,6 +158,20 @@ public sealed class KvSemaphore
         return options with { Wait = left > TimeSpan.Zero ? left : TimeSpan.Zero };
     }
 
+    private async Task<KvLock?> TryBeforeWaitingAsync(KvLockOptions options, long started,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvTimeoutException) when (Left(options, started).Wait != TimeSpan.Zero)
+        {
+            // The leases kept expiring, but the caller has time for further attempts.
+            return null;
+        }
+    }
+
     private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started,
         CancellationToken cancellationToken)
     {
@@ -164,7 +179,7 @@ public sealed class KvSemaphore
         // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
         await using var gate =
             await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
-        return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
+        return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
             ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
     }
 

@@ -10,6 +10,8 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// </summary>
 public sealed class ScenarioProcess : IDisposable
 {
+    private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(10);
+
     private readonly Process _process = Process.Start(
         new ProcessStartInfo("dotnet", [typeof(ScenarioProcess).Assembly.Location])
         {
@@ -31,7 +33,7 @@ public sealed class ScenarioProcess : IDisposable
     public async Task<string?> RunAsync(string name)
     {
         await _process.StandardInput.WriteLineAsync(name);
-        return await _process.StandardOutput.ReadLineAsync() is { } line
+        return await _process.StandardOutput.ReadLineAsync().WaitAsync(HangLimit) is { } line
             ? JsonSerializer.Deserialize<string>(line) : await _process.StandardError.ReadToEndAsync();
     }
 

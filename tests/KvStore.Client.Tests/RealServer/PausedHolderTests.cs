@@ -65,6 +65,14 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     }
 
     [Fact]
+    public async Task A_semaphore_without_a_time_limit_outlasts_many_lost_leases()
+    {
+        _clock.PausesMax = 10;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        AssertHeld((await new KvSemaphore(client, _name, 1).AcquireAsync(Long)).SafeFor);
+    }
+
+    [Fact]
     public async Task A_cancelled_take_stops_granting_leases_that_are_lost()
     {
         await new KvWorkQueue(Root, _name).EnqueueAsync("job");

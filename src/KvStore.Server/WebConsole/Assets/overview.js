@@ -91,7 +91,9 @@ function factsCard({ backupAgeSeconds: backup, fullBackupAgeSeconds: full, certi
     h("dt", {}, "Last full backup"),
     h("dd", {}, full === null ? "None recorded" : `Completed ${duration(full * 1000)} ago`),
     h("dt", {}, "Continuous backup"),
-    h("dd", {}, backup === null ? "Not running" : `Newest recovery point ${duration(backup * 1000)} ago`),
+    h("dd", {}, backup === null ? "Not running"
+      // A backup that has lost its files counts its age from 1970.
+      : backup > 1e9 ? "No recovery point" : `Newest recovery point ${duration(backup * 1000)} ago`),
     h("dt", {}, "Node certificates"),
     h("dd", {}, certificate === null ? "TLS is off"
       : certificate < 0 ? "Expired" : `The first expires in ${duration(certificate * 1000)}`),
