@@ -6,6 +6,10 @@ namespace KvStore.Node;
 /// <summary>Distinguishes a client session that has expired from one that was opened in another group.</summary>
 public static class SessionErrors
 {
+    /// <summary>The error for a command to which its session has returned the result of another kind.</summary>
+    public static readonly NodeError ReusedWriteId = new(NodeErrorCode.InvalidArgument,
+        "write_id: the sequence number was already used for another kind of write; nothing changed. Use a new number");
+
     /// <summary>
     /// If a write failed because its client session belongs to another group, adds that cause and the remedy to the
     /// error. Other errors are returned unchanged. The error code stays the same, because it makes clients open a new

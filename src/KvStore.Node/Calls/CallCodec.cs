@@ -18,8 +18,7 @@ internal static class CallCodec
                 OutcomeUnknown = index != LogIndex.None,
             };
         // No group command returns a value, but a lock request gets whatever result its write id has in the session.
-        if (error is null && result.HasCurrent)
-            error = new(NodeErrorCode.InvalidArgument, "write_id: it was already used for another kind of write");
+        if (error is null && result.HasCurrent) error = SessionErrors.ReusedWriteId;
         if (error is not null)
         {
             return new GroupCallReply

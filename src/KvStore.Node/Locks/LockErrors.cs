@@ -6,6 +6,17 @@ namespace KvStore.Node.Locks;
 /// <summary>Translates the results of lock commands into errors for the caller.</summary>
 internal static class LockErrors
 {
+    /// <summary>
+    /// Returns the error of a request for a lock, or null. If the request reuses the write id of a write to a key, the
+    /// session returns that write's result, which has another status or no fencing token.
+    /// </summary>
+    public static NodeError? OfClaim(in CommandResult result, string name) => Of(result, name) switch
+    {
+        { Code: NodeErrorCode.Internal } => SessionErrors.ReusedWriteId,
+        null when result is { IsGranted: true, Token: 0 } => SessionErrors.ReusedWriteId,
+        var error => error,
+    };
+
     /// <summary>Returns null if the status is Ok.</summary>
     public static NodeError? Of(in CommandResult result, string name) => result.Status switch
     {

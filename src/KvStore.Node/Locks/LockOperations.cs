@@ -60,7 +60,7 @@ public sealed class LockOperations
         _calls.For(home).Call(home, CommandFor(acquisition), deadline, CallRetry.UntilAnswered,
             (index, result, failure) =>
         {
-            failure ??= LockErrors.Of(result, acquisition.Lock);
+            failure ??= LockErrors.OfClaim(result, acquisition.Lock);
             if (failure is not null)
                 wait.Complete(default, SessionErrors.Explain(failure, acquisition.Session, home,
                     $"key = {Location(acquisition.Lock)}, or omit write_id"));

@@ -314,15 +314,13 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         }
 
         End(attempt);
-        var isTransaction = request.Kind == CommandKind.Transaction;
-        if (isTransaction) Finish(attempt, result);
-        // The result of another command does not show the commit record. If the replica is replacing its state, the
-        // participants have to ask for the outcome.
-        else if (request.Replica.Machine is { } machine)
+        // Only the commit record proves a commit, because the result can be the stored one of any earlier write with
+        // the same id. If the replica is replacing its state, the participants have to ask for the outcome.
+        if (request.Replica.Machine is { } machine)
             Finish(attempt, new CommandResult { CommitSecond = machine.Commits.Find(attempt.Id)?.Second });
 
         if (result.Status != CommandStatus.Aborted)
-            Answer(attempt, isTransaction ? result with { CommitSecond = null } : result);
+            Answer(attempt, request.Kind == CommandKind.Transaction ? result with { CommitSecond = null } : result);
         else if (request.Protocol == CommitProtocol.Parallel) Start(request with { Protocol = CommitProtocol.Ordered });
         else Restart(request);
     }

@@ -12,10 +12,6 @@ namespace KvStore.Server.Keys;
 /// <summary>Converts the results of applied commands to kvstore.v1 messages.</summary>
 internal static class CommandResponses
 {
-    /// <summary>A session returns a stored result to any command, but only a transaction's has a response.</summary>
-    private static readonly NodeError ReusedWriteId = new(NodeErrorCode.InvalidArgument,
-        "write_id: the sequence number was already used for another kind of write; nothing changed. Use a new number");
-
     /// <summary>
     /// Returns the error for a result, or null if the command was executed. A failed comparison is not an error.
     /// </summary>
@@ -116,8 +112,8 @@ internal static class CommandResponses
     public static OperationResult ToOperationResult(ulong id, OperationKind kind, in CommandResult result)
     {
         var operation = new OperationResult { Id = id };
-        if ((ErrorOf(result) ?? (kind == OperationKind.Transaction && result.Response is null ? ReusedWriteId : null))
-            is { } error)
+        var lacksResponse = kind == OperationKind.Transaction && result.Response is null;
+        if ((ErrorOf(result) ?? (lacksResponse ? SessionErrors.ReusedWriteId : null)) is { } error)
         {
             operation.Error = Errors.ToProto(ForThisAttempt(error));
             return operation;
@@ -159,7 +155,8 @@ internal static class CommandResponses
 
     public static TransactionResponse Transaction(in CommandResult result, ResponseHeader? header = null)
     {
-        var response = TransactionResponse.Parser.ParseFrom(result.Response ?? throw new NodeException(ReusedWriteId));
+        var response = TransactionResponse.Parser.ParseFrom(
+            result.Response ?? throw new NodeException(SessionErrors.ReusedWriteId));
         response.Header = header;
         response.Revision = result.Revision.Value;
         return response;

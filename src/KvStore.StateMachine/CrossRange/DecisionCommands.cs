@@ -39,7 +39,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         var result = command.Abandon ? Aborted : DecideOnce(command, own);
         if (own is not null) parts.Release(own);
 
-        // A result in the form of another command needs its number, so that coordinator looks up the commit record.
+        // Replicas of all releases hash this result. A result in the form of another command needs its own number.
         return command.AnswerAs == 0 && commits.Find(id) is { } record
             ? result with { CommitSecond = record.Second } : result;
     }
