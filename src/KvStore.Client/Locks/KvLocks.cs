@@ -13,7 +13,8 @@ namespace KvStore.Client.Locks;
 /// </summary>
 public sealed class KvLocks : IKvLocks
 {
-    private const int LossesMax = 3;
+    /// <summary>Stops the retries of a caller whose calls take longer than its TTL, once its wait is over.</summary>
+    internal const int LossesMax = 3;
 
     private readonly KvClient _client;
     private readonly LockCalls _calls;
@@ -113,7 +114,7 @@ public sealed class KvLocks : IKvLocks
                 () => _client.FullLockNameAsync(relativeName, cancellationToken), options, Left, cancellationToken)
                 .ConfigureAwait(false);
             if (!isLost) return held;
-            LimitLosses(relativeName, attempt, isWaitOver: Left() == TimeSpan.Zero);
+            if (attempt >= LossesMax && Left() == TimeSpan.Zero) throw TooManyLosses(relativeName);
         }
 
         TimeSpan? Left() => wait is { } whole
@@ -160,13 +161,9 @@ public sealed class KvLocks : IKvLocks
         }
     }
 
-    /// <summary>Stops the retries of a caller whose calls take longer than its TTL, once its wait is over.</summary>
-    internal static void LimitLosses(string name, int losses, bool isWaitOver)
-    {
-        if (isWaitOver && losses >= LossesMax)
-            throw new KvTimeoutException($"acquire lock '{name}': its lease expired {losses} times before the lock "
-                + "could be returned, because the cluster or this process is too slow. Use a longer TTL.");
-    }
+    internal static KvTimeoutException TooManyLosses(string name) => new(
+        $"acquire lock '{name}': its lease expired {LossesMax} times before the lock could be returned, because the "
+        + "cluster or this process is too slow. Use a longer TTL.");
 
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
     internal Task GiveUpLeaseAsync(KvLease lease, string name) =>

@@ -167,11 +167,21 @@ public sealed class KvRateLimiter
         var expected = closed is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
         // The TTL starts after the lease, so it cannot close the window early.
         var options = _environment.SupportsKeyTtl ? new KvWriteOptions { TimeToLive = Window } : null;
-        var result = await _client
-            .CompareAndSwapAsync(_key, expected, RateLimitWindow.Format(lease, permits), options, cancellationToken)
-            .ConfigureAwait(false);
-        _openings++;
-        return result.Swapped;
+        try
+        {
+            var result = await _client
+                .CompareAndSwapAsync(_key, expected, RateLimitWindow.Format(lease, permits), options, cancellationToken)
+                .ConfigureAwait(false);
+            _openings++;
+            return result.Swapped;
+        }
+        catch (KvException e) when (!e.OutcomeUnknown)
+        {
+            // Each refused request would otherwise leave a lease behind for a whole window.
+            await _environment.GiveUpLeaseAsync(() => _client.Leases.RevokeAsync(lease, cancellationToken), _key)
+                .ConfigureAwait(false);
+            throw;
+        }
     }
 
     /// <returns>The remaining time of the window, or null if the window has closed.</returns>

@@ -90,7 +90,8 @@ public sealed class KvSemaphore
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
             await permit.DisposeAsync().ConfigureAwait(false);
-            KvLocks.LimitLosses(permit.Name, attempt, isWaitOver: _time.GetElapsedTime(started) >= options.Wait);
+            if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
+                throw KvLocks.TooManyLosses(permit.Name);
         }
     }
 

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using KvStore.Client.Indexes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
@@ -21,6 +22,16 @@ public sealed class BoundedRetryTests(SingleNode node) : SharedNode(node)
         using var limit = new CancellationTokenSource(Patiently.Limit);
         await Assert.ThrowsAsync<KvPreconditionFailedException>(() =>
             new KvRateLimiter(Client, "limit", 5, TimeSpan.FromHours(1)).TryAcquireAsync(1, limit.Token));
+    }
+
+    [Fact]
+    public async Task A_rate_limiter_whose_window_is_refused_leaves_no_lease()
+    {
+        await Client.Indexes.CreateAsync(new("limits/", "name", new KvIndexField("/name")));
+        var before = await Root.Leases.ListAsync().ToListAsync();
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() =>
+            new KvRateLimiter(Client, "limit", 5, TimeSpan.FromHours(1)).TryAcquireAsync());
+        Assert.Empty((await Root.Leases.ListAsync().ToListAsync()).Except(before));
     }
 
     [Fact]

@@ -73,6 +73,15 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     }
 
     [Fact]
+    public async Task TryTake_fails_if_every_lock_is_lost_while_its_job_starts()
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.PausesMax = 20;
+        await using var client = Connect(pausedAfter: typeof(TransactionRequest));
+        await Assert.ThrowsAsync<KvTimeoutException>(() => new KvWorkQueue(client, _name).TryTakeAsync(Long));
+    }
+
+    [Fact]
     public async Task A_cancelled_take_stops_granting_leases_that_are_lost()
     {
         await new KvWorkQueue(Root, _name).EnqueueAsync("job");

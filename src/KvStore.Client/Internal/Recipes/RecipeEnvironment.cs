@@ -39,11 +39,15 @@ internal sealed class RecipeEnvironment(IKvClient client)
         error is KvException { IsTransient: true } ? Pause(attempt) : RefusalBackoff.After(attempt);
 
     /// <summary>Revokes a lease, or leaves it to expire if the cluster is unreachable.</summary>
-    public async Task GiveUpLeaseAsync(KvLease lease, string name)
+    public Task GiveUpLeaseAsync(KvLease lease, string name) =>
+        GiveUpLeaseAsync(() => lease.DisposeAsync().AsTask(), name);
+
+    /// <inheritdoc cref="GiveUpLeaseAsync(KvLease, string)"/>
+    public async Task GiveUpLeaseAsync(Func<Task> revoke, string name)
     {
         try
         {
-            await lease.DisposeAsync().ConfigureAwait(false);
+            await revoke().ConfigureAwait(false);
         }
         catch (KvException e)
         {

@@ -158,6 +158,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         var present = Waiting();
         var expired = present.FindAll(request => request.TimeLeft <= TimeSpan.Zero);
         _search.BeginPass(isExhaustive: expired.Count > 0);
+        var losses = 0;
         while (present.Exists(request => !request.Task.IsCompleted))
         {
             var count = Math.Clamp(Waiting().Count, 1, RoundSizeMax);
@@ -172,17 +173,21 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
             try
             {
                 // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
-                if (Waiting().Count > 0) await ClaimAsync(candidates).ConfigureAwait(false);
+                if (Waiting().Count > 0 && await ClaimAsync(candidates).ConfigureAwait(false)) losses++;
             }
             finally
             {
                 starting.SetResult();
             }
+            if (losses < KvLocks.LossesMax) continue;
+            foreach (var request in present.Where(request => request.TimeLeft <= TimeSpan.Zero))
+                request.TrySetException(KvLocks.TooManyLosses(candidates[0].LockName));
         }
         return true;
     }
 
-    private async Task ClaimAsync(List<JobCandidate> candidates)
+    /// <returns>Whether a lock was lost before its job could be delivered.</returns>
+    private async Task<bool> ClaimAsync(List<JobCandidate> candidates)
     {
         var locks = await _locks.TryAcquireAsync(candidates.ConvertAll(job => job.LockName)).ConfigureAwait(false);
         List<(JobCandidate Candidate, JobLock Lock)> claims = [];
@@ -201,6 +206,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
             // Starting a job uses up one of its attempts, even if its lock is already lost.
             claims.RemoveAll(claim => claim.Lock.SafeFor == TimeSpan.Zero);
             await StartAsync([.. claims.Take(Waiting().Count)], unused).ConfigureAwait(false);
+            return unused.Any(held => held.SafeFor == TimeSpan.Zero);
         }
         finally
         {
