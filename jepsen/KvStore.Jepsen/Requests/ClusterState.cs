@@ -69,10 +69,15 @@ internal sealed class ClusterState(Func<string, IMessage, Task<IMessage?>> call)
             leases.Resume = page.Next;
         }
         while (!leases.Resume.IsEmpty);
-        // A waiting claim becomes the holder by itself, so only the number of claims counts.
-        foreach (var held in (await GetAsync<ListLocksResponse>("Lock/List", new ListLocksRequest())).Locks)
-            for (var n = 0UL; n < held.State.WaitingCount + (held.State.Holder is null ? 0UL : 1); n++)
-                _facts[$"claim {n + 1} of lock {held.Name}"] = true;
+        for (var (locks, hasMore) = (new ListLocksRequest(), true); hasMore;)
+        {
+            var page = await GetAsync<ListLocksResponse>("Lock/List", locks);
+            // A waiting claim becomes the holder by itself, so only the number of claims counts.
+            foreach (var held in page.Locks)
+                for (var n = 0UL; n < held.State.WaitingCount + (held.State.Holder is null ? 0UL : 1); n++)
+                    _facts[$"claim {n + 1} of lock {held.Name}"] = true;
+            (locks.After, hasMore) = (page.Locks.LastOrDefault()?.Name ?? "", page.More);
+        }
     }
 
     private async Task<T> GetAsync<T>(string method, IMessage request) where T : class, new()
