@@ -106,7 +106,8 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
                 state = await ClusterState.ReadAsync(CallAsNodeAsync);
                 if (result.Outcome != Outcome.Refused || state is null) break;
                 findings.RefusalsChecked++;
-                if (state.ChangesSince(before!) is not [_, ..] changes) break;
+                var changes = state.ChangesSince(before!).FindAll(change => !IsJobNumbering(call.Method, change));
+                if (changes is []) break;
                 if (--attemptsLeft > 0) continue;
                 findings.Add(call.Method.Name, $"a refused call changed the state: {result.Detail}",
                     $"{string.Join("\n    ", changes.Take(5))}\n    {call.Request}");
@@ -114,6 +115,11 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
             }
         }
     }
+
+    /// <summary>An HTTP transaction first draws numbers for its new jobs, which a refusal leaves unused.</summary>
+    private static bool IsJobNumbering(ApiMethod method, string change) =>
+        method is HttpRoute && method.Name.Split('/')[^1] is "transactions" or "complete"
+        && change.Contains("/sequence ", StringComparison.Ordinal);
 
     private Call Generate(ApiMethod method, Fields earlier, Random random)
     {

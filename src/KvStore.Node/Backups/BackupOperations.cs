@@ -28,6 +28,9 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     /// </summary>
     private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
 
+    private static readonly NodeError RangeMoving =
+        new(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+
     private ClusterMap? Map => replicas.View.Map;
 
     /// <summary>
@@ -76,13 +79,12 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
             // Keep a refusal from the first attempt only if one of those range moves is still running. The moving range
             // could then still carry the retention hold to a group that has already applied the release.
             isRefused &= HandOffs(now).Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
-            var repeated = await ProposeToAllAsync(Holders(now), command, deadline);
+            var repeated = await ProposeToAllAsync(Holders(now), command, deadline).AfterEffect();
             isRefused |= repeated.Exists(IsRefused);
             results.AddRange(repeated);
         }
-        if (isRefused)
-            throw new NodeException(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
-        return results.Any(result => result.HasChanged);
+        var hasChanged = results.Exists(result => result.HasChanged);
+        return isRefused ? throw new NodeException(RangeMoving with { OutcomeUnknown = hasChanged }) : hasChanged;
 
         bool IsSelected(ClusterMap known, RangeDescriptor range) =>
             keyspaces is not { Count: > 0 } || keyspaces.Contains(known.Find(range.Keyspace)?.Name);
@@ -119,14 +121,17 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         };
         var results = await ProposeToAllAsync(map.Groups.Select(group => group.Id), command, deadline);
         if (results.Find(result => result.Status == CommandStatus.FailedPrecondition) is { Response: not null } refused)
-            throw new NodeException(
-                NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, refused, refused.DescribeRefusal()));
+            throw Failure(NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, refused, refused.DescribeRefusal()));
         // Make the caller retry if a range is moving or has moved. The range may have missed the command by moving from
         // a group that had not applied it yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
-            throw new NodeException(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+            throw Failure(RangeMoving);
         if (results.Any(result => result.Status != CommandStatus.Ok))
-            throw NodeException.Invalid("number or lease_number is too large: the counters would overflow");
+            throw Failure(
+                new(NodeErrorCode.InvalidArgument, "number or lease_number is too large: the counters would overflow"));
+
+        NodeException Failure(NodeError error) =>
+            new(error with { OutcomeUnknown = results.Exists(result => result.Status == CommandStatus.Ok) });
     }
 
     /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
@@ -144,14 +149,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         Map?.Require(feature) ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     /// <summary>Proposes to all groups at once, so that an unavailable group does not hold back the others.</summary>
-    private async Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,
-        MonotonicTime deadline)
-    {
-        var results = new List<CommandResult>();
-        foreach (var proposal in groups.Select(group => ProposeAsync(group, command, deadline)).ToList())
-            results.Add(await proposal);
-        return results;
-    }
+    private Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,
+        MonotonicTime deadline) => CallSteps.AllAsync(groups.Select(group => ProposeAsync(group, command, deadline)));
 
     private Task<CommandResult> ProposeAsync(GroupId group, GroupCommand command, MonotonicTime deadline)
     {

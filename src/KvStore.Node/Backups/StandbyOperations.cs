@@ -48,7 +48,8 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             && Map.Supports(ClusterFeature.ReplacedPrimaries);
         await PrepareAsync(change, deadline);
         await CallAsync([(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { SetRole = change } })], deadline);
-        if (next.Step == 0) await CallAllAsync((_, _) => [new() { AdoptRole = GroupRole.Of(next) }], deadline);
+        if (next.Step == 0)
+            await CallAllAsync((_, _) => [new() { AdoptRole = GroupRole.Of(next) }], deadline).AfterEffect();
     }
 
     /// <summary>Writes records to their ranges. If it fails, some ranges may have been written.</summary>
@@ -74,7 +75,8 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             commands[^1].Command.Replicate.Records.Add(record);
             previous = record.Key.Memory;
         }
-        await Task.WhenAll(commands.Select(each => indexes.ReplicateAsync(map, each.Command.Replicate, deadline)));
+        await CallSteps.AllAsync(
+            commands.ConvertAll(each => indexes.ReplicateAsync(map, each.Command.Replicate, deadline)));
     }
 
     /// <summary>Gives an etcd keyspace the source's leases, whose TTLs are in milliseconds.</summary>

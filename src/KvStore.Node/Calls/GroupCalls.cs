@@ -277,7 +277,7 @@ internal sealed class GroupCalls : NodeWorker
             : error.Code is NodeErrorCode.NotLeader or NodeErrorCode.Unavailable or NodeErrorCode.ResourceExhausted;
         if (!again || call.IsForOneNode)
         {
-            Complete(call, LogIndex.None, default, error);
+            Complete(call, LogIndex.None, default, call.MayBeProposed ? error with { OutcomeUnknown = true } : error);
             return;
         }
         // Report the error now if a retry could run into the deadline. A remote caller stops listening at the deadline,

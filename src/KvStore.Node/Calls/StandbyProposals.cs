@@ -12,17 +12,18 @@ internal static class StandbyProposals
     public static async Task<CommandResult[]> SendAsync(GroupCalls calls,
         IEnumerable<(GroupId Group, GroupCommand Command)> commands, MonotonicTime deadline)
     {
-        var results = await Task.WhenAll(commands.Select(each => CallTasks.AskAsync(
-            completed => calls.Call(each.Group, each.Command, deadline,
-                each.Command.Replicate is null ? CallRetry.UntilAnswered : CallRetry.WhenRefused, completed))));
-        foreach (var result in results)
+        return [.. await CallSteps.AllAsync(commands.Select(each => SendOneAsync(each.Group, each.Command)))];
+
+        async Task<CommandResult> SendOneAsync(GroupId group, GroupCommand command)
         {
+            var result = await CallTasks.AskAsync(completed => calls.Call(group, command, deadline,
+                command.Replicate is null ? CallRetry.UntilAnswered : CallRetry.WhenRefused, completed));
             if (result.Status == CommandStatus.EpochNotMatch)
                 throw new NodeException(NodeErrorCode.Unavailable,
                     "a range is moving, or has not received the fence; try again");
             if (result.Status != CommandStatus.Ok)
                 throw new NodeException(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
+            return result;
         }
-        return results;
     }
 }

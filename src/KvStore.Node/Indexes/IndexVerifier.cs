@@ -40,7 +40,7 @@ internal sealed class IndexVerifier(IndexOperations indexes, ConsistentReads rea
             throw IndexOperations.NotReady(name, "is being updated by the follower", NodeErrorCode.Unavailable);
         Interlocked.Add(ref _problems, page.Problems.Count);
         if (mode == VerifyMode.Report) return page;
-        var outcomes = await Task.WhenAll(page.Problems.GroupBy(problem => problem.Key)
+        var outcomes = await CallSteps.AllAsync(page.Problems.GroupBy(problem => problem.Key)
             .Select(problems => RepairAsync(schema, [.. problems], deadline)));
         return page with { Problems = [.. outcomes.SelectMany(problems => problems)] };
     }

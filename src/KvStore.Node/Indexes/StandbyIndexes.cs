@@ -50,16 +50,21 @@ internal sealed class StandbyIndexes(GroupCalls calls, KeyspaceOperations keyspa
         command.Records.Clear();
         // Even without records, this command keeps a delayed batch from changing the values that are read next.
         await WriteAsync(records[false]);
-        for (var rest = records[true].ToList(); rest.Count > 0;)
+        await WriteIndexedAsync([.. records[true]]).AfterEffect();
+
+        async Task WriteIndexedAsync(List<ReplicatedRecord> rest)
         {
-            var stored = await GetAsync(range.Keyspace, rest.Select(record => record.Key.ToByteArray()), deadline);
-            (var page, rest) = (rest[..stored.Count], rest[stored.Count..]);
-            var entries = new ReplicatedEntries(calls, map, command.Fence, command.Batch, deadline);
-            await entries.RemoveOutdatedAsync(schemas, stored.Zip(page));
-            await WriteAsync(page);
-            await entries.AddMissingAsync(schemas,
-                page.Where(record => record.Version > 0).Select(record => (record.Key, record.Value)));
-            await entries.DeferUnindexedAsync();
+            while (rest.Count > 0)
+            {
+                var stored = await GetAsync(range.Keyspace, rest.Select(record => record.Key.ToByteArray()), deadline);
+                (var page, rest) = (rest[..stored.Count], rest[stored.Count..]);
+                var entries = new ReplicatedEntries(calls, map, command.Fence, command.Batch, deadline);
+                await entries.RemoveOutdatedAsync(schemas, stored.Zip(page));
+                await WriteAsync(page);
+                await entries.AddMissingAsync(schemas,
+                    page.Where(record => record.Version > 0).Select(record => (record.Key, record.Value)));
+                await entries.DeferUnindexedAsync();
+            }
         }
 
         Task WriteAsync(IEnumerable<ReplicatedRecord> some) => StandbyProposals.SendAsync(calls,

@@ -51,7 +51,7 @@ public sealed class KeyspaceOperations
         wanted = wanted.Clone();
         (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
         var id = await ChangeAsync(new() { CreateKeyspace = wanted, FollowerFence = followerFence }, deadline);
-        return await AwaitUsableAsync(id, deadline);
+        return await AwaitUsableAsync(id, deadline).AfterEffect();
     }
 
     /// <inheritdoc cref="EtcdPlacement.ChooseNodesAsync"/>
@@ -81,7 +81,7 @@ public sealed class KeyspaceOperations
         var quota = new KeyspaceQuota { KeyspaceId = id.Value, Bytes = bytes };
         await ChangeAsync(new() { SetKeyspaceQuota = quota, FollowerFence = followerFence }, deadline);
         var (map, keyspace) = FindLive(id);
-        await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map));
+        await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map)).AfterEffect();
         return keyspace;
     }
 
@@ -153,24 +153,26 @@ public sealed class KeyspaceOperations
         if (result.Status != CommandStatus.Ok)
             throw new NodeException(
                 NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal()));
-        return await CatchUpAsync(deadline) ? new KeyspaceId(result.Id)
-            : throw new NodeException(OutdatedMap with { OutcomeUnknown = true });
+        await ReadMapAsync(deadline).AfterEffect();
+        return new KeyspaceId(result.Id);
     }
 
     /// <summary>Returns this node's map when it includes every change that was recorded before the call.</summary>
     /// <exception cref="NodeException">The meta group did not answer.</exception>
-    internal async Task<ClusterMap> ReadMapAsync(MonotonicTime deadline) =>
-        await CatchUpAsync(deadline) ? Map : throw new NodeException(OutdatedMap);
-
-    private async Task<bool> CatchUpAsync(MonotonicTime deadline)
+    internal async Task<ClusterMap> ReadMapAsync(MonotonicTime deadline)
     {
         var revision = (await AskAsync(completed => _calls.ReadMapRevision(deadline, completed))).Revision;
-        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline);
+        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline) ? Map
+            : throw new NodeException(OutdatedMap);
     }
 
+    /// <summary>Finds a keyspace that the call has just created or changed.</summary>
     private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
         Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)
-            : throw new NodeException(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile");
+            : throw new NodeException(new(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile")
+            {
+                OutcomeUnknown = true,
+            });
 
     private Task SendQuotaAsync(ClusterMap map, KeyspaceDescriptor keyspace, MonotonicTime deadline) =>
         keyspace.Quota is not { } quota ? Task.CompletedTask : Task.WhenAll(

@@ -84,7 +84,8 @@ internal sealed class LockWaits : ILockListener
 
     public void Fail(GroupId group, NodeError error)
     {
-        foreach (var wait in WaitsOf(group)) wait.Complete(default, error);
+        // The claims stay in the group, or are on their way to its leader.
+        foreach (var wait in WaitsOf(group)) wait.Complete(default, error with { OutcomeUnknown = true });
         NotifyAll(group);
     }
 

@@ -31,8 +31,8 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
             && await LostGroupRecovery.AddLearnerAsync(self, writes, map!, group, recovery, now + MapChangeTimeout)
                 is var learner
             && replicas.View.Find(group)?.Id != learner)
-            throw new NodeException(NodeErrorCode.Unavailable,
-                "this node is still creating an empty replica of the group; try again");
+            throw new NodeException(new(NodeErrorCode.Unavailable,
+                "this node is still creating an empty replica of the group; try again") { OutcomeUnknown = true });
         if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
         var order = new ForcedReconfiguration(group, recovery, map) { OnlyMember = startsAgain ? replica.Id : null };
         replica.Loop.Post(LoopInput.TakeOver(replica, order));

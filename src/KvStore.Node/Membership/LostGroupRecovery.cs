@@ -55,9 +55,10 @@ internal static class LostGroupRecovery
         // Abort a range move that is still copying, because the new replica cannot continue the copy that the lost
         // replicas began.
         if (map.HandOffOf(id) is { Phase: HandOffPhase.Copying } handOff)
-            await ChangeMapAsync(HandOffSteps.Abort(handOff, $"group {id} was lost").ChangeClusterMap);
+            await ChangeMapAsync(HandOffSteps.Abort(handOff, $"group {id} was lost").ChangeClusterMap).AfterEffect();
         var own = newest?.Id ?? new ReplicaId(
-            await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = self.Value } }));
+            await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = self.Value } })
+                .AfterEffect());
         if (group.Replicas.Any(replica => replica.Id == own)) return own;
         // Record the new replica as a survivor. Its log has lower indexes than the lost log, so the map would otherwise
         // reject its membership reports (see ReplicaChanges.IsRecovered).
@@ -66,7 +67,7 @@ internal static class LostGroupRecovery
             GroupId = id.Value, ConfigurationIndex = group.ConfigurationIndex + 1, Learners = { own.Value },
             Voters = { group.Replicas.Where(each => each.Kind == ReplicaKind.Voter).Select(each => each.Id.Value) },
         };
-        await ChangeMapAsync(new() { CopyReplicas = members });
+        await ChangeMapAsync(new() { CopyReplicas = members }).AfterEffect();
         return own;
 
         Task<ulong> ChangeMapAsync(ChangeClusterMap change)
@@ -79,7 +80,10 @@ internal static class LostGroupRecovery
                     if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                     else done.SetException(new NodeException(error is null
                         ? NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, "the change was refused")
-                        : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")));
+                        : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")
+                        {
+                            OutcomeUnknown = error.OutcomeUnknown,
+                        }));
                 });
             return done.Task;
         }

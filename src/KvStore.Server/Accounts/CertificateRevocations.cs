@@ -61,7 +61,7 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
         ? key.IsNode && key.Name == id.Value.ToString(CultureInfo.InvariantCulture) : key.KeyHash == presentedKey;
 
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
-    public Task AddAsync(IReadOnlyList<RevocationRecord> keys, RequestContext context) =>
+    public Task<bool> AddAsync(IReadOnlyList<RevocationRecord> keys, RequestContext context) =>
         ChangeAsync(context, async users =>
         {
             var added = keys.Where(key => !users.IsRevoked(key.KeyHash)).DistinctBy(key => key.KeyHash).ToList();
@@ -78,19 +78,20 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
     /// Marks the revocations that the primary has as copies, and removes the copies that it no longer has. Those that
     /// only this site has made remain.
     /// </summary>
-    public async Task KeepCopiesAsync(IReadOnlyList<RevocationRecord> ofPrimary, RequestContext context)
+    public async Task<bool> KeepCopiesAsync(IReadOnlyList<RevocationRecord> ofPrimary, RequestContext context)
     {
         var known = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
         if (known.Revocations.Keys.Count == 0 || !ClusterFeature.SiteAccess.IsEnabledAt(ranges.Map.ClusterVersion))
-            return;
+            return false;
         var copied = ofPrimary.Select(key => key.KeyHash).ToHashSet();
-        await ChangeAsync(context, users => Task.FromResult(users.Revocations.Keys
+        return await ChangeAsync(context, users => Task.FromResult(users.Revocations.Keys
                 .Where(key => !key.IsCopy || copied.Contains(key.KeyHash))
                 .Select(key => new RevocationRecord(key) { IsCopy = copied.Contains(key.KeyHash) }).ToList()))
             .ConfigureAwait(false);
     }
 
-    private async Task ChangeAsync(RequestContext context, Func<UserTable, Task<List<RevocationRecord>>> edit)
+    /// <returns>Whether the list has changed.</returns>
+    private async Task<bool> ChangeAsync(RequestContext context, Func<UserTable, Task<List<RevocationRecord>>> edit)
     {
         ranges.Map.Require(ClusterFeature.Revocations);
         if (tls is not { Required: true })
@@ -100,11 +101,11 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             UserChanges.RequirePermission(users, context, Scope.Users);
             var (old, keys) = (users.Revocations, await edit(users).ConfigureAwait(false));
-            if (keys.SequenceEqual(old.Keys)) return;
+            if (keys.SequenceEqual(old.Keys)) return false;
             var list = new RevocationList { Revision = old.Revision + 1, Keys = { keys } };
             if (keys.Count > old.Keys.Count) UserRules.CheckSize(users.WithRevocations(list));
             var change = new ChangeUsers { Revision = users.State.Revision, Revocations = list };
-            if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) return;
+            if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) return true;
         }
     }
 

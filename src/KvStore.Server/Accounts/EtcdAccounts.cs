@@ -21,16 +21,16 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
         RecordOf(await node.Users.ReadAsync(cancellationToken).ConfigureAwait(false), keyspace);
 
     /// <summary>Imports a keyspace's users and roles, unless this cluster has no such keyspace.</summary>
-    public async Task ImportIfExistsAsync(EtcdAuthRecord saved, RequestContext context)
+    public async Task<bool> ImportIfExistsAsync(EtcdAuthRecord saved, RequestContext context)
     {
         // Wait for the meta group's latest state, because the keyspace may have been created a moment ago through
         // another node.
         await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
-        if (ranges.Map.FindKeyspace(saved.Keyspace) is not null)
-            await ImportAsync(saved, context).ConfigureAwait(false);
+        return ranges.Map.FindKeyspace(saved.Keyspace) is not null
+            && await ImportAsync(saved, context).ConfigureAwait(false);
     }
 
-    public Task ImportAsync(EtcdAuthRecord saved, RequestContext context) =>
+    public Task<bool> ImportAsync(EtcdAuthRecord saved, RequestContext context) =>
         ChangeAsync(saved.Keyspace, context, auth =>
         {
             auth.Users.Clear();
@@ -41,14 +41,16 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
 
     /// <summary>Edits a copy of the keyspace's record and proposes it. Retries if another change came first.</summary>
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
-    public async Task ChangeAsync(string keyspace, RequestContext context, Action<EtcdAuthRecord> edit)
+    /// <returns>Whether the accounts have changed.</returns>
+    public async Task<bool> ChangeAsync(string keyspace, RequestContext context, Action<EtcdAuthRecord> edit)
     {
         var caller = context.Caller;
         var access = new AccessRequest(context.MethodName, Scope.Users)
         {
             AllowsEtcdRoot = caller.Keyspace == keyspace,
         };
-        while (true)
+        var hasChanged = false;
+        while (!hasChanged)
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             // The permission is checked against the same user table that the change is based on.
@@ -66,10 +68,11 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             {
                 Revision = users.State.Revision, EtcdRevision = users.State.EtcdRevision, EtcdAuth = after,
             };
-            if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) break;
+            hasChanged = await changes.TryProposeAsync(change, context).ConfigureAwait(false);
         }
         // Refresh the cached user table, so that this node enforces the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
+        return hasChanged;
     }
 
     private static EtcdAuthRecord RecordOf(UserTable users, string keyspace) =>

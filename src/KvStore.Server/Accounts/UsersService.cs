@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node;
+using KvStore.Node.Calls;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Issuers;
@@ -69,17 +70,19 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     {
         var saved = Saved(request);
         var revoked = saved.Revocations?.Keys ?? [];
-        if (revoked.Count > 0) await revocations.AddAsync(revoked, context).ConfigureAwait(false);
-        if (request.Replaces) await revocations.KeepCopiesAsync(revoked, context).ConfigureAwait(false);
+        var hasEffect = revoked.Count > 0 && await revocations.AddAsync(revoked, context).ConfigureAwait(false);
+        if (request.Replaces)
+            hasEffect |= await revocations.KeepCopiesAsync(revoked, context).AfterEffect(hasEffect)
+                .ConfigureAwait(false);
         foreach (var auth in saved.EtcdAuth)
-            await etcd.ImportIfExistsAsync(auth, context).ConfigureAwait(false);
+            hasEffect |= await etcd.ImportIfExistsAsync(auth, context).AfterEffect(hasEffect).ConfigureAwait(false);
         if (request.Content.IsEmpty
             || saved is { Users.Count: 0 } and ({ EtcdAuth.Count: > 0 } or { Revocations: not null }))
             return new UsersChanged();
         return await ChangeAsync(context, edits => request.Replaces
             ? edits.Replace(saved, gate.UserIdOf(context.Caller))
             : edits.Import(saved, gate.UserIdOf(context.Caller)))
-            .ConfigureAwait(false);
+            .AfterEffect(hasEffect).ConfigureAwait(false);
     }
 
     public async Task<UsersChanged> ImportEtcdAuth(EtcdAuth request, RequestContext context)

@@ -1,4 +1,5 @@
 using KvStore.Node.Backups;
+using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
@@ -70,7 +71,8 @@ internal sealed class StandbyService(StandbyOperations standby, ITimeSource time
             await standby.ReplicateLeasesAsync(request.Keyspace, request.Fence, request.Batch,
                 request.LeaseTtlsMs, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         await standby.ReplicateAsync(RangeResolver.OrDefault(request.Keyspace), request.Fence, request.Batch,
-            records, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            records, CallTimeLimit.Deadline(context, time)).AfterEffect(request.LeaseTtlsMs.Count > 0)
+            .ConfigureAwait(false);
         return new ReplicateResponse();
     }
 }

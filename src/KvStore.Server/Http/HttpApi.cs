@@ -66,6 +66,10 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
             {
                 throw new NodeException(refusal with { OutcomeUnknown = mayWrite });
             }
+            catch (Exception e) when (call.HasEffect && Problem.Of(e, mayWrite, backend) is { } problem)
+            {
+                throw new ProblemException(problem with { Error = problem.Error with { OutcomeUnknown = true } });
+            }
         }
         catch (Exception e)
         {

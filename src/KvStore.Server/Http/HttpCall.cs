@@ -32,6 +32,9 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
 
     public RequestTarget Target => target;
 
+    /// <summary>Set when a step of the request may have taken effect, so that no later error denies it.</summary>
+    public bool HasEffect { get; set; }
+
     public RangeResolver Ranges => backend.Ranges;
 
     public Endpoints.SharedListings Listings => backend.Clients.Listings;

@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Calls;
 using KvStore.Node.Indexes;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
@@ -32,7 +33,8 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
                 : request.Definition!.Enforced ? IndexOrigin.RestoredEnforced : IndexOrigin.Restored;
             await node.Indexes.CreateAsync(definition, deadline, FollowerFence.Of(context, node), origin)
                 .ConfigureAwait(false);
-            return await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).ConfigureAwait(false);
+            return await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).AfterEffect()
+                .ConfigureAwait(false);
         });
 
     public Task<IndexStatus> Describe(DescribeIndexRequest request, RequestContext context) => AnswerAsync(

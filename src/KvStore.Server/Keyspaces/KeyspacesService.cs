@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Reports;
 using KvStore.Node.Time;
@@ -63,7 +64,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         };
         var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTimeLimit.Deadline(context, time),
             FollowerFence.Of(context, node)).ConfigureAwait(false);
-        if (!isDone) await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).ConfigureAwait(false);
+        if (!isDone)
+            await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).AfterEffect().ConfigureAwait(false);
         return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
     }
 

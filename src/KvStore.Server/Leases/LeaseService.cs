@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
@@ -206,7 +207,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var deadline = CallTimeLimit.Deadline(context, time);
         while (true)
         {
-            var applied = await node.ProposeOnceAsync(group, command, deadline, context).ConfigureAwait(false);
+            var applied = await node.ProposeOnceAsync(group, command, deadline, context)
+                .AfterEffect(command.RevokeLease is { Continues: true }).ConfigureAwait(false);
             if (applied.Status == CommandStatus.EpochNotMatch)
                 throw new NodeException(NodeErrorCode.Unavailable,
                     "the keyspace is being created or dropped, so no lease was granted; try again");

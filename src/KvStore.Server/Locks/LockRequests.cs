@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Calls;
 using KvStore.Node.Locks;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1.Locking;
@@ -77,7 +78,7 @@ internal sealed class LockRequests(LockOperations locks, LockAccessRules claims,
                 await AnswerAsync<LockClaimResult>(context,
                     (deadline, completed) =>
                         locks.Withdraw(request.Name, new LeaseId(request.Lease), deadline, completed))
-                        .ConfigureAwait(false));
+                        .AfterEffect().ConfigureAwait(false));
     }
 
     /// <summary>

@@ -27,9 +27,11 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
                 $"recovery of group {group} was refused: {reason}");
         if (group != GroupId.Meta && node.Map.Supports(ClusterFeature.ChangingMap)
             && await MarkAsync(recovery, context).ConfigureAwait(false) is { } error)
-            throw new NodeException(
-                error with { Message =
-                    $"group {group} was recovered, but the cluster map could not be updated: {error.Message}" });
+            throw new NodeException(error with
+            {
+                Message = $"group {group} was recovered, but the cluster map could not be updated: {error.Message}",
+                OutcomeUnknown = true,
+            });
         return new TakeOverResponse();
     }
 

@@ -46,6 +46,18 @@ public sealed class EtcdLockingTests(SingleNode node) : IClassFixture<SingleNode
     }
 
     [Fact]
+    public async Task A_refused_claim_does_not_leave_the_lease_that_the_node_granted_for_it()
+    {
+        var before = (await Leases.LeaseLeasesAsync(new())).Leases;
+
+        var refusal = await Assert.ThrowsAsync<RpcException>(
+            () => Locks.LockAsync(new LockRequest { Name = Bytes(new string('n', 2 << 20)) }).ResponseAsync);
+
+        Assert.Equal(StatusCode.InvalidArgument, refusal.StatusCode);
+        Assert.Empty((await Leases.LeaseLeasesAsync(new())).Leases.Except(before));
+    }
+
+    [Fact]
     public async Task A_cancelled_waiter_leaves_the_queue_and_its_successor_keeps_waiting()
     {
         var held = await LockAsync(await GrantAsync());

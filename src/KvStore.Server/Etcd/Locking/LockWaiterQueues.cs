@@ -31,7 +31,7 @@ internal sealed class LockWaiterQueues(NestedCalls etcd, KeyWatches watches)
     public async Task<(ResponseHeader Header, KeyValue? Claim)> AcquireAsync(ByteString name, long lease,
         ByteString value, RequestContext context, Action? queued = null)
     {
-        if (lease == 0) lease = await GrantAsync(context).ConfigureAwait(false);
+        if (lease == 0) return await AcquireWithNewLeaseAsync(name, value, context, queued).ConfigureAwait(false);
         var put = new PutRequest { Key = KeyOf(name, lease), Value = value, Lease = lease };
         var joined = await FinishAsync(new TxnRequest
         {
@@ -147,9 +147,24 @@ internal sealed class LockWaiterQueues(NestedCalls etcd, KeyWatches watches)
         }
     }
 
-    private async Task<long> GrantAsync(RequestContext context) =>
-        (await etcd.CallAsync<LeaseGrantRequest, LeaseGrantResponse>(
+    /// <summary>Revokes the lease again if the claim is refused, because the caller never learns its id.</summary>
+    private async Task<(ResponseHeader, KeyValue?)> AcquireWithNewLeaseAsync(ByteString name, ByteString value,
+        RequestContext context, Action? queued)
+    {
+        var lease = (await etcd.CallAsync<LeaseGrantRequest, LeaseGrantResponse>(
             new LeaseGrantRequest { TTL = DefaultLeaseSeconds }, context).ConfigureAwait(false)).ID;
+        try
+        {
+            return await AcquireAsync(name, lease, value, context, queued).ConfigureAwait(false);
+        }
+        catch (Exception e) when (Errors.IsCallError(e) && !context.CancellationToken.IsCancellationRequested)
+        {
+            // If the revocation fails too, the lease expires by itself.
+            await ((Task)etcd.CallAsync<LeaseRevokeRequest, LeaseRevokeResponse>(new() { ID = lease }, context))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
 
     private Task<TxnResponse> TxnAsync(TxnRequest request, RequestContext context) =>
         etcd.CallAsync<TxnRequest, TxnResponse>(request, context);

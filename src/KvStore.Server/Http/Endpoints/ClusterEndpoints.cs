@@ -77,7 +77,7 @@ internal static class ClusterEndpoints
             .ConfigureAwait(false) is { Done: false } progress)
         {
             call.Ended.ThrowIfCancellationRequested();
-            request.KeyspaceId = progress.KeyspaceId;
+            (request.KeyspaceId, call.HasEffect) = (progress.KeyspaceId, true);
         }
         call.SendNoContent();
     }

@@ -66,14 +66,28 @@ internal static class DeadLetterEndpoints
         var keys = QueueEndpoints.KeysOf(call.Target.Name);
         var rest = RestOf(keys, await call.ReadJsonAsync(json => json.Text("cursor")).ConfigureAwait(false));
         var queue = Open(call.CreateClient(), keys);
-        var (count, last) = await queue
-            .ChangeBatchAsync((id, cancellation) => change(queue, id, cancellation), rest, BatchKeys, call.Ended)
-            .ConfigureAwait(false);
+        var (count, last) = await queue.ChangeBatchAsync(TrackAsync, rest, BatchKeys, call.Ended).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteNumber("count", count);
             if (last is not null) json.WriteString("cursor", Base64Url.EncodeToString(last.Key.Span));
         }).ConfigureAwait(false);
+
+        async Task<bool> TrackAsync(string id, CancellationToken cancellationToken)
+        {
+            try
+            {
+                if (!await change(queue, id, cancellationToken).ConfigureAwait(false)) return false;
+                call.HasEffect = true;
+                return true;
+            }
+            catch (KvException e) when (e.OutcomeUnknown)
+            {
+                // The batch reports only its first error.
+                call.HasEffect = true;
+                throw;
+            }
+        }
     }
 
     private static QueueAdministration Open(KvClient client, QueueKeys keys) => new(new ClientQueueStore(client), keys);

@@ -116,6 +116,7 @@ internal static class QueueEndpoints
         {
             await RetryDelayLock.QueueAsync(client, new KvFence(job.Fence.Lock, job.Fence.Token),
                 retries.DelayAfter(job.Attempt), call.Ended).ConfigureAwait(false);
+            call.HasEffect = true;
             await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
         }
         call.SendNoContent();
