@@ -3,7 +3,7 @@ using KvStore.Backup.Storage;
 
 namespace KvStore.Metamorphic.Stack;
 
-/// <summary>In-memory backup storage whose calls complete synchronously.</summary>
+/// <summary>In-memory backup storage whose calls complete synchronously unless a test delays them.</summary>
 internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackupStorage
 {
     private readonly Dictionary<string, byte[]> _late = [];
@@ -19,6 +19,9 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
 
     /// <summary>Runs before each read, and may delay it.</summary>
     public Func<string, CancellationToken, Task> Reading { get; set; } = static (_, _) => Task.CompletedTask;
+
+    /// <summary>Runs after each write, and may delay its answer.</summary>
+    public Func<Task> Writing { get; set; } = static () => Task.CompletedTask;
 
     public bool ChargesPerRequest { get; set; }
 
@@ -36,7 +39,7 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
         _late.Clear();
         life.Step(() => Files[name] = content.ToArray());
         foreach (var file in late) life.Step(() => Files[file.Key] = file.Value);
-        return Task.CompletedTask;
+        return Writing();
     }
 
     public async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Backup.Continuous;
 using KvStore.Cli;
 using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack.World;
@@ -10,23 +11,35 @@ internal sealed class Operator(StackWorld world)
 {
     private const int KillsMax = 10;
 
+    /// <summary>The site of the kvctl whose code is running.</summary>
+    private static readonly AsyncLocal<Site?> RunningAt = new();
+
     private readonly Dictionary<string, MemoryStorage> _locations = [];
 
+    public LaggingMaps Maps { get; } = new(world);
+
+    /// <summary>Whether a fault excuses only the exit codes that tell a script to try again.</summary>
+    public bool RequiresTransientErrors { get; set; }
+
     /// <summary>
-    /// Repeats a command until it succeeds. It may fail only if it began during faults, or within the bound of a call
-    /// after them.
+    /// Repeats a command until it succeeds, and returns the number of runs. It may fail only if it began during faults,
+    /// or within the bound of a call after them.
     /// </summary>
     /// <param name="hasFinished">The error with which the command refuses to repeat a run that had finished.</param>
-    public async Task RepeatAsync(Site site, string command, string? hasFinished = null)
+    public async Task<int> RepeatAsync(Site site, string command, string? hasFinished = null, int killsMax = KillsMax)
     {
         for (var attempt = 0; ; attempt++)
         {
             var mustSucceed = world.Sites.All(each => each.IsSettled);
-            var calls = attempt < KillsMax ? world.Random.Next(4 + (6 * attempt)) : -1;
+            var calls = attempt < killsMax ? world.Random.Next(4 + (6 * attempt)) : -1;
             var (exitCode, errors) = await RunAsync(site, command, calls);
-            if (exitCode == 0 || (hasFinished is not null && errors.Contains(hasFinished, StringComparison.Ordinal)))
-                return;
-            if (exitCode is not null && mustSucceed && world.Sites.All(each => each.IsCalm))
+            if (exitCode == 0
+                || (attempt > 0 && hasFinished is not null && errors.Contains(hasFinished, StringComparison.Ordinal)))
+                return attempt + 1;
+            if (RequiresTransientErrors
+                && (ExitCode?)exitCode is not (null or ExitCode.Unavailable or ExitCode.Deadline))
+                throw new ViolationException($"kvctl {command} has reported a passing fault as permanent: {errors}");
+            if (exitCode is not null && mustSucceed && world.Sites.All(each => each.IsSettled))
                 throw new ViolationException($"kvctl {command} has failed without any fault: {errors}");
             await world.PassUpToAsync(1);
         }
@@ -47,6 +60,22 @@ internal sealed class Operator(StackWorld world)
         });
         return stop.SetResult;
     }
+
+    /// <summary>
+    /// Makes one site's lookups miss all later files of a location's logs, as NFS does while it caches missing names.
+    /// Listings still show them. Returns the action that ends this.
+    /// </summary>
+    public Action CacheMissingNames(Site site, string location)
+    {
+        var storage = StorageAt(location);
+        var known = storage.Files.Keys.ToHashSet();
+        storage.IsCachedAsMissing = name => RunningAt.Value == site && !known.Contains(name)
+            && name.StartsWith(LogFolder.Parent, StringComparison.Ordinal);
+        return () => storage.IsCachedAsMissing = static _ => false;
+    }
+
+    public MemoryStorage StorageAt(string location) => _locations.GetValueOrDefault(location)
+        ?? (_locations[location] = new MemoryStorage(new KvctlLife(), world.Application));
 
     /// <summary>Runs a program in a process of its own. Returns false if the process was killed.</summary>
     /// <param name="calls">The number of calls after which the process is killed, or -1.</param>
@@ -74,9 +103,15 @@ internal sealed class Operator(StackWorld world)
         world.Log(() => $"kvctl {command} starts");
         await RunProcessAsync($"kvctl {command}", calls, async process =>
         {
+            RunningAt.Value = site;
             using var console = new CliConsole(Stream.Null, errors, input: null, static _ => null)
             {
-                ConfigureClient = options => world.Attach(options, process),
+                ConfigureClient = options =>
+                {
+                    var open = world.Attach(options, process).Channels!;
+                    options.Channels = (url, observer, id, generation) =>
+                        Maps.Wrap(open(url, observer, id, generation));
+                },
                 ConfigureBackups = options => options with { Storage = StorageAt(location!) },
             };
             // Kvctl.RunAsync would also take over the signals of this process.
@@ -90,7 +125,4 @@ internal sealed class Operator(StackWorld world)
         world.Log(() => $"kvctl {command} {(exitCode is null ? "is killed" : $"exits with {exitCode}")}: {errors}");
         return (exitCode, errors.ToString().Trim());
     }
-
-    private MemoryStorage StorageAt(string location) => _locations.GetValueOrDefault(location)
-        ?? (_locations[location] = new MemoryStorage(new KvctlLife(), world.Application));
 }

@@ -3,7 +3,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Metamorphic.WholeStack.Procedures;
 
-/// <summary>Recovers an idle cluster from the loss of a quorum. Groups with a survivor must lose nothing.</summary>
+/// <summary>
+/// Recovers an idle cluster from the loss of a quorum. Groups with a survivor must lose nothing. If a whole group is
+/// lost, the meta group's first leaders are deposed at once.
+/// </summary>
 internal sealed class Recovery(StackWorld world) : Procedure(world)
 {
     public override async Task AfterwardsAsync()
@@ -17,13 +20,31 @@ internal sealed class Recovery(StackWorld world) : Procedure(world)
         await World.PassAsync(ProgressCheck.CallBound.TotalSeconds);
         var map = Primary.Core.NewestMap()!;
         var voters = VotersOf(World.Random.Pick(map.Groups)).OrderBy(_ => World.Random.Next()).ToList();
-        var lost = voters.Take((voters.Count / 2) + 1).ToList();
+        // The meta group cannot be recovered without a survivor.
+        var whole = map.Groups.Select(group => VotersOf(group).ToList())
+            .Where(nodes => VotersOf(map.Find(Raft.GroupId.Meta)!).Except(nodes).Any()).ToList();
+        var lost = whole.Count > 0 && World.Random.Chance(85) ? World.Random.Pick(whole)
+            : [.. voters.Take((voters.Count / 2) + 1)];
         foreach (var node in lost) cluster.TakeOutOfService(cluster.MachineOf(node));
         await World.PassUpToAsync(3);
         var emptied = map.Groups.Where(group => VotersOf(group).All(lost.Contains)).Select(group => group.Id).ToList();
         var abandon = emptied.Count == 0 ? ""
             : $" --abandon {string.Join(',', map.Keyspaces.Select(each => each.Name))}";
-        await Operator.RepeatAsync(Primary, $"cluster recover --yes --lost {string.Join(',', lost)}{abandon}");
+        var command = $"cluster recover --yes --lost {string.Join(',', lost)}{abandon}";
+        Operator.RequiresTransientErrors = true;
+        // A kill would hide an error that the command reports only after a long wait.
+        var recovery = emptied.Count == 0 || World.Random.Chance(25) ? Operator.RepeatAsync(Primary, command)
+            : Operator.RepeatAsync(Primary, command, killsMax: 0);
+        for (var depositions = emptied.Count == 0 ? 0 : 3; depositions > 0; depositions--)
+        {
+            foreach (var hasLeader in (bool[])[false, true])
+                while ((cluster.LeaderOf(Raft.GroupId.Meta) is not null) != hasLeader && !recovery.IsCompleted)
+                    await World.PassUpToAsync(0.01);
+            if (!recovery.IsCompleted) await Primary.CutAllLinksAsync(2.5);
+        }
+        await recovery;
+        // An operator who has missed the result repeats the command.
+        await Operator.RepeatAsync(Primary, command, killsMax: 0);
         if (emptied.Count == 0) await RequireContentAsync(Primary, content);
         await RequireServiceAsync(Primary);
     }

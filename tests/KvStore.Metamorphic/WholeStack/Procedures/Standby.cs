@@ -10,6 +10,8 @@ internal sealed class Standby(StackWorld world, bool switchesOver) : Procedure(w
 {
     private Site _standby = null!;
     private Action _stop = null!;
+    private Bystanders _bystanders = null!;
+    private Tenants? _tenants;
 
     public override Site Serving => switchesOver ? _standby : Primary;
 
@@ -21,6 +23,7 @@ internal sealed class Standby(StackWorld world, bool switchesOver) : Procedure(w
         _stop += Operator.Supervise(_standby, "standby run backups-a");
         await using var client = World.Connect(_standby);
         while ((await client.Cluster.Standby.GetRoleAsync()).AppliedUntil is null) await World.PassAsync(0.5);
+        await (_bystanders = new Bystanders(World, _standby)).PrepareAsync();
     }
 
     public override async Task DuringFaultsAsync()
@@ -33,21 +36,38 @@ internal sealed class Standby(StackWorld world, bool switchesOver) : Procedure(w
             await Operator.RepeatAsync(_standby, $"standby switchover backups-a --primary {Primary.Endpoints()}");
             _stop();
         }
+        else _tenants = new Tenants(World);
         await faults;
     }
 
     public override async Task AfterwardsAsync()
     {
-        if (!switchesOver)
-        {
-            var content = await ReadAllAsync(Primary);
-            await World.PassAsync(ProgressCheck.CallBound.TotalSeconds);
-            Primary.Destroy();
-            await Task.WhenAll(_standby.DisturbAsync(3, 0),
-                Operator.RepeatAsync(_standby, "standby promote backups-a --yes"));
-            _stop();
-            await RequireContentAsync(_standby, content);
-        }
+        if (!switchesOver) await PromoteAsync();
         await RequireServiceAsync(_standby);
+        await _bystanders.CheckAsync();
+    }
+
+    /// <summary>The primary's last writes meet lagging maps, and often a location that caches missing names.</summary>
+    private async Task PromoteAsync()
+    {
+        // A drop that the backup has missed would hold the log's time back, so at first keyspaces are only created.
+        await _tenants!.DisposeAsync();
+        await World.PassAsync(1.5);
+        (Operator.Maps.IsEnabled, Operator.Maps.Unlucky) = (true, Primary);
+        await using (new Tenants(World, count: 1, dropPercent: 0)) await World.PassAsync(3);
+        (Operator.Maps.Unlucky, _tenants) = (null, new Tenants(World));
+        await World.PassAsync(5);
+        var endCaching = World.Random.Chance(70) ? Operator.CacheMissingNames(_standby, "backups-a") : null;
+        await World.PassAsync(0.5);
+        await _tenants.DisposeAsync();
+        Operator.Maps.IsEnabled = false;
+        var content = await ReadAllAsync(Primary);
+        await World.PassAsync(ProgressCheck.CallBound.TotalSeconds);
+        Primary.Destroy();
+        if (endCaching is not null) World.Clock.After(TimeSpan.FromSeconds(3 + World.Random.Next(6)), endCaching);
+        await Task.WhenAll(_standby.DisturbAsync(3, 0),
+            Operator.RepeatAsync(_standby, "standby promote backups-a --yes"));
+        _stop();
+        await RequireContentAsync(_standby, content);
     }
 }

@@ -118,6 +118,17 @@ internal sealed class Site
         (_calmSince, Progress.IsSuspended) = (_world.Now, false);
     }
 
+    /// <summary>Cuts the links between all nodes for a time. Clients still reach them.</summary>
+    public async Task CutAllLinksAsync(double seconds)
+    {
+        _calmSince = null;
+        var nodes = Cluster.Nodes.Select(node => node.Id).ToList();
+        foreach (var node in nodes) Cluster.Network.Isolate(node, nodes.Except([node]));
+        await _world.PassAsync(seconds);
+        Cluster.Network.Heal();
+        _calmSince = _world.Now;
+    }
+
     /// <summary>Starts all nodes, and waits until they are ready.</summary>
     public async Task HealAsync()
     {
