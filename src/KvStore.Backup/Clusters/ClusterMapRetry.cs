@@ -44,7 +44,7 @@ internal static class ClusterMapRetry
             catch (KvException) when (attempt < AttemptsMax && map.Keyspaces.Any(each => each.Created is not null))
             {
                 var before = map;
-                map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+                map = await NewestAsync(cluster, cancellationToken).ConfigureAwait(false);
                 if (LiveIds(before).IsSubsetOf(LiveIds(map))) throw;
             }
         }

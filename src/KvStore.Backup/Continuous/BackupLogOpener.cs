@@ -147,12 +147,18 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
     private async Task<string?> TakeOverHoldAsync(OpenedLog log, CancellationToken cancellationToken)
     {
         if (PositionsOf(log) is not { } positions) return "the keyspaces of the cluster have changed";
+        var drops = new KeyspaceDrops(cluster, log.Map);
         foreach (var (range, saved) in RangeSelection.WithoutDropping(log.Map).Ranges
             .Where(range => !GroupOutages.IsReported(log.Map, range.Group))
             .Join(positions, range => range.Id, saved => saved.Range, (range, saved) => (range, saved)))
+        {
             if (await TakeOverHoldAsync(range, saved, log.HoldAfter(log.Last), cancellationToken).ConfigureAwait(false)
-                is { } obstacle)
-                return obstacle;
+                is not { } obstacle)
+                continue;
+            // A drop that the map does not show yet is no gap. The resumed log records it.
+            await drops.RefreshAsync(cancellationToken).ConfigureAwait(false);
+            if (!drops.Contains(range.Keyspace)) return obstacle;
+        }
         return null;
     }
 

@@ -187,16 +187,23 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         {
             warn("a node has not returned the cluster map in time; continuing with the known ranges");
         }
+        // In the map of a lagging node, a dropped keyspace looks like a live one without a retention hold.
+        if (FindUnheld() is not null)
+            _map = (await cluster.SurveyVersionAsync(_map, cancellationToken).ConfigureAwait(false)).NewerMap ?? _map;
         var layout = _saved.Follow(_map, log.Keyspaces, Last, warn);
         (_saved, _places) = (layout ?? _saved, _map.Ranges.ToDictionary(place => place.Id));
-        // Look for a live keyspace that lacks the log's retention hold. A keyspace that was created just as the log
-        // began may not have inherited the hold.
-        var unheld =
-            _map.Keyspaces.FirstOrDefault(keyspace => !keyspace.IsDropping && _unheld.ContainsKey(keyspace.Id));
+        var unheld = FindUnheld();
         if (unheld is not null) warn($"the keyspace '{unheld.Name}' has no retention hold, so a new log begins");
         HaveKeyspacesChanged = layout is null || unheld is not null;
         _unheld.Clear();
     }
+
+    /// <summary>
+    /// Returns a live keyspace that lacks the log's retention hold. A keyspace that was created just as the log began
+    /// may not have inherited the hold.
+    /// </summary>
+    private KvKeyspaceInfo? FindUnheld() =>
+        _map.Keyspaces.FirstOrDefault(keyspace => !keyspace.IsDropping && _unheld.ContainsKey(keyspace.Id));
 
     private void Adopt(SegmentManifest stored)
     {

@@ -14,9 +14,8 @@ internal sealed class ConnectedChanges(IKvClient standby, TimeProvider time, Not
     {
         var client = With(fence);
         var restorer = new KeyspaceRestorer(client, RestoreTarget.WholeCluster, time, notices);
-        await restorer.PrepareAsync(keyspaces, cancellationToken).ConfigureAwait(false);
+        var map = await restorer.PrepareAsync(keyspaces, cancellationToken).ConfigureAwait(false);
         await restorer.SetLimitsAsync(keyspaces, cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var wanted = keyspaces.ConvertAll(keyspace => keyspace.Definition);
         foreach (var keyspace in wanted)
         {

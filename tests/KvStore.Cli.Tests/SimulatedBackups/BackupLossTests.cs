@@ -31,6 +31,36 @@ public sealed class BackupLossTests
         scene.Check(scene.Covered[^1].Until);
     }
 
+    [Scenario(false)]
+    [Scenario(true)]
+    public void A_drop_that_a_lagging_node_has_missed_does_not_end_the_log(bool isRestarted)
+    {
+        using var scene = new BackupScene(1);
+        scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
+        scene.Save(5);
+        var old = Done(scene.Cluster.MapAsync(default));
+        scene.Cluster.EditMap = _ => old;
+        scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
+        if (isRestarted) scene.EndKvctl();
+        scene.Save(5);
+
+        Assert.Empty(scene.Told);
+        scene.Check(scene.Covered.Single().Until);
+    }
+
+    [Scenario]
+    public void A_log_begins_although_a_lagging_node_has_missed_a_drop()
+    {
+        using var scene = new BackupScene(1);
+        scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
+        var old = Done(scene.Cluster.MapAsync(default));
+        scene.Cluster.EditMap = _ => old;
+        scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
+        scene.Save(5);
+
+        scene.Check(scene.Covered.Single().Until);
+    }
+
     [Scenario]
     public void Renaming_the_full_backup_of_a_running_log_loses_nothing()
     {
