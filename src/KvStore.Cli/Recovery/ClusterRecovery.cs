@@ -124,10 +124,7 @@ internal static class ClusterRecovery
         }
         catch (KvPreconditionFailedException)
         {
-            // An interrupted run may have taken the group over before the cluster map showed its new members.
-            if (await UntilAsync(client, address, group, IsLedBySurvivor, TimeLimit, cancellationToken)
-                && AreGivenUp(await client.Cluster.MapAsync(cancellationToken), lost))
-                return;
+            if (await WasTakenOverAsync()) return;
             throw;
         }
         if (!await UntilAsync(client, address, group, IsLedBySurvivor, ElectionTimeout, cancellationToken))
@@ -136,6 +133,24 @@ internal static class ClusterRecovery
                 + "reach each other, then repeat this command");
 
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
+
+        // An interrupted run may have taken the group over. The cluster map shows that only after a leader has stayed
+        // in office long enough to commit the recovery.
+        async Task<bool> WasTakenOverAsync()
+        {
+            var began = Ambient.Time.GetTimestamp();
+            var ledSince = began;
+            while (Ambient.Time.GetElapsedTime(began) < ElectionTimeout
+                && Ambient.Time.GetElapsedTime(ledSince) < TimeLimit)
+            {
+                var status = await client.Cluster.StatusAsync(address, cancellationToken);
+                if (!status.Replicas.Any(replica => replica.Group == group && IsLedBySurvivor(replica)))
+                    ledSince = Ambient.Time.GetTimestamp();
+                else if (AreGivenUp(await client.Cluster.MapAsync(cancellationToken), lost)) return true;
+                await Ambient.Delay(Pause, cancellationToken);
+            }
+            return false;
+        }
 
         // Requests the takeover, and retries if the node rejects it. The node rejects it while its meta group replica
         // is catching up or has no leader, and while it is creating an empty replica.
