@@ -54,7 +54,11 @@ internal sealed class Operator(StackWorld world)
             while (!stop.Task.IsCompleted)
             {
                 var calls = world.Primary.IsCalm ? -1 : world.Random.Next(16 << world.Random.Next(6));
-                await RunAsync(site, command, calls, stop.Task);
+                var (exitCode, errors) = await RunAsync(site, command, calls, stop.Task);
+                // The general error is how a backup ends after its cluster has been replaced.
+                if ((ExitCode?)exitCode is not (null or ExitCode.Ok or ExitCode.Error or ExitCode.Unavailable
+                    or ExitCode.Deadline))
+                    world.Findings.Report("supervisor", $"kvctl {command} has exited with {exitCode}: {errors}");
                 await world.PassUpToAsync(1);
             }
         });
