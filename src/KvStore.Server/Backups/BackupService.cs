@@ -33,7 +33,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
     private readonly BackupOperations _backups = node.Backups;
-    private readonly SnapshotService _snapshots = new(node.Snapshots, ranges, time, SnapshotService.BackupHoldsMax);
+    private readonly SnapshotService _snapshots =
+        new(node.Snapshots, node.Keyspaces, ranges, time, SnapshotService.BackupHoldsMax);
 
     public Task<SnapshotResponse> Snapshot(SnapshotRequest request, RequestContext context) =>
         _snapshots.TakeAsync(request, context);

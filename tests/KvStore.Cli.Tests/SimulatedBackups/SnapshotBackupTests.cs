@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Backup;
 using KvStore.Backup.Full;
 using KvStore.Backup.Restores;
@@ -15,6 +16,23 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// </summary>
 public sealed class SnapshotBackupTests
 {
+    [Scenario]
+    public void A_node_that_is_cut_off_does_not_deny_a_new_keyspace()
+    {
+        using var scene = new BackupScene(1, nodes: 3);
+        var (connection, cutOff) = (scene.Cluster.Connection, scene.World.Nodes[2].Id);
+        scene.World.Network.Isolate(cutOff, scene.World.Nodes.Select(node => node.Id).Except([cutOff]));
+        scene.Pass(5);
+        scene.Cluster.Call(client => client.Keyspaces.CreateAsync("new"));
+
+        Assert.Equal(StatusCode.Unavailable, FailureAt(cutOff, "new"));
+        Assert.Equal(StatusCode.NotFound, FailureAt(scene.World.Nodes[0].Id, "missing"));
+
+        StatusCode FailureAt(Raft.NodeId node, string keyspace) => Assert.Throws<RpcException>(() => connection.Run(
+            () => new Protocol.V1.Backup.BackupClient(connection.ChannelTo(node))
+                .SnapshotAsync(new() { Keyspace = keyspace }).ResponseAsync)).StatusCode;
+    }
+
     [Scenario]
     public void A_group_whose_lease_table_is_full_is_saved_with_its_newest_lease_id()
     {

@@ -73,11 +73,11 @@ internal sealed class VirtualConnection : IDisposable
 
     public void Dispose() => World.Dispose();
 
+    public MemoryChannel ChannelTo(NodeId node) =>
+        new(() => _servers.GetValueOrDefault(World.MachineOf(node).Life));
+
     /// <summary>Nothing connects to this address.</summary>
     private static string AddressOf(NodeId node) => $"127.0.0.1:{node}";
-
-    private MemoryChannel ChannelTo(NodeId node) =>
-        new(() => _servers.GetValueOrDefault(World.MachineOf(node).Life));
 
     private void MakeCurrent()
     {
