@@ -35,7 +35,9 @@ internal sealed class Keyspaces(StackWorld world) : Workload(world)
             return;
         if (!_doomed.Contains(created.Id)) await LockAsync(World.Random.Chance(25) ? caller : _tenant!, created);
         var (keys, key) = (client.Keyspace(name), $"key-{World.Now.Ticks}");
-        var put = await caller.TryAsync($"put in {name}", () => keys.PutAsync(key, "1").AsTask(), IsDropped);
+        // A session that is older than the keyspace cannot tell whether an unanswered attempt has reached a namesake.
+        var put = await caller.TryAsync($"put in {name}", () => keys.PutAsync(key, "1").AsTask(),
+            error => IsDropped(error) || error is KvSessionExpiredException { OutcomeUnknown: true });
         await World.PassUpToAsync(2);
         if (World.Random.Chance(40)) return;
         _doomed.Add(created.Id);
