@@ -26,13 +26,15 @@ internal sealed class Operator(StackWorld world)
     /// or within the bound of a call after them.
     /// </summary>
     /// <param name="hasFinished">The error with which the command refuses to repeat a run that had finished.</param>
-    public async Task<int> RepeatAsync(Site site, string command, string? hasFinished = null, int killsMax = KillsMax)
+    /// <param name="killAt">Kills the first run when it completes.</param>
+    public async Task<int> RepeatAsync(Site site, string command, string? hasFinished = null, int killsMax = KillsMax,
+        Task? killAt = null)
     {
         for (var attempt = 0; ; attempt++)
         {
             var mustSucceed = world.Sites.All(each => each.IsSettled);
             var calls = attempt < killsMax ? world.Random.Next(4 + (6 * attempt)) : -1;
-            var (exitCode, errors) = await RunAsync(site, command, calls);
+            var (exitCode, errors) = await RunAsync(site, command, calls, attempt == 0 ? killAt : null);
             if (exitCode == 0
                 || (attempt > 0 && hasFinished is not null && errors.Contains(hasFinished, StringComparison.Ordinal)))
                 return attempt + 1;

@@ -32,14 +32,17 @@ internal sealed class Recovery(StackWorld world) : Procedure(world)
             : $" --abandon {string.Join(',', map.Keyspaces.Select(each => each.Name))}";
         var command = $"cluster recover --yes --lost {string.Join(',', lost)}{abandon}";
         Operator.RequiresTransientErrors = true;
-        // A kill would hide an error that the command reports only after a long wait.
+        // Further kills would hide an error that the command reports only after a long wait.
+        var deposed = new TaskCompletionSource();
         var recovery = emptied.Count == 0 || World.Random.Chance(25) ? Operator.RepeatAsync(Primary, command)
-            : Operator.RepeatAsync(Primary, command, killsMax: 0);
+            : Operator.RepeatAsync(Primary, command, killsMax: 0,
+                killAt: World.Random.Chance(70) ? deposed.Task : null);
         for (var depositions = emptied.Count == 0 ? 0 : 3; depositions > 0; depositions--)
         {
             foreach (var hasLeader in (bool[])[false, true])
                 while ((cluster.LeaderOf(Raft.GroupId.Meta) is not null) != hasLeader && !recovery.IsCompleted)
-                    await World.PassUpToAsync(0.01);
+                    await World.PassUpToAsync(0.002);
+            deposed.TrySetResult();
             if (!recovery.IsCompleted) await Primary.CutAllLinksAsync(2.5);
         }
         await recovery;
