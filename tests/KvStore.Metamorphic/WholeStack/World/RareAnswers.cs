@@ -31,18 +31,27 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
         if (Occurs(_refused)) throw new NodeException(NodeErrorCode.Unavailable, "an injected refusal");
         if (method.InFrames && Occurs(_overloaded))
             throw new NodeException(NodeErrorCode.ResourceExhausted, "an injected overload");
-        if (method.FullName == Watch && Occurs(_stuck))
-        {
-            // The virtual timer belongs to the node's process, so it freezes and ends with the node.
-            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100), world.Application);
-            while (AreEnabled) await timer.WaitForNextTickAsync();
-        }
+        if (method.FullName == Watch && Occurs(_stuck)) await UntilDisabledAsync();
         var response = await serve();
         if (method.MayWrite && Occurs(_unknown))
             throw new NodeException(new(NodeErrorCode.Unavailable, "an injected loss") { OutcomeUnknown = true });
         if (!AreEnabled || method.FullName != GetMap || (int)node.Id.Value != _laggingNode) return response;
         if (_oldMap.Response is null || world.Now - _oldMap.At > MapAgeMax) _oldMap = (response, world.Now);
         return _oldMap.Response;
+    }
+
+    /// <summary>
+    /// The timer belongs to the node's process, so it freezes and ends with the node. A PeriodicTimer would not do,
+    /// because its finalizer resumes the waiter at a time that no seed decides.
+    /// </summary>
+    private async Task UntilDisabledAsync()
+    {
+        var (disabled, interval) = (new TaskCompletionSource(), TimeSpan.FromMilliseconds(100));
+        using var timer = world.Application.CreateTimer(_ =>
+        {
+            if (!AreEnabled) disabled.TrySetResult();
+        }, null, interval, interval);
+        await disabled.Task;
     }
 
     private static int Rate(VirtualRandom random) => random.Pick([0, 0, 10, 50]);
