@@ -8,12 +8,12 @@ internal static class LockErrors
 {
     /// <summary>
     /// Returns the error of a request for a lock, or null. If the request reuses the write id of a write to a key, the
-    /// session returns that write's result, which has another status or no fencing token.
+    /// session returns that write's result, which has another status, no fencing token or no possible position.
     /// </summary>
     public static NodeError? OfClaim(in CommandResult result, string name) => Of(result, name) switch
     {
         { Code: NodeErrorCode.Internal } => SessionErrors.ReusedWriteId,
-        null when result is { IsGranted: true, Token: 0 } => SessionErrors.ReusedWriteId,
+        null when result is { IsGranted: true, Token: 0 } or { QueuePosition: < 0 } => SessionErrors.ReusedWriteId,
         var error => error,
     };
 

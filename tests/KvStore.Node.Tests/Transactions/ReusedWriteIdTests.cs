@@ -2,7 +2,6 @@ using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Locks;
 using KvStore.Raft;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Sessions;
@@ -21,6 +20,7 @@ public sealed class ReusedWriteIdTests : IDisposable
     {
         ["delete"] = key => new() { Delete = new() { Key = key } },
         ["increment"] = key => new() { Increment = new() { Key = key, Delta = 5 } },
+        ["decrement"] = key => new() { Increment = new() { Key = key, Delta = -5 } },
         ["overflow"] = key => new() { Increment = new() { Key = key, Delta = long.MaxValue } },
         ["swap"] = key => new() { CompareAndSwap = new() { Key = key, Expected = Text("1"), NewValue = Text("2") } },
         ["mismatch"] = key => new() { CompareAndSwap = new() { Key = key, Expected = Text("2"), NewValue = key } },
