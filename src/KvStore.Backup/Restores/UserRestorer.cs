@@ -25,7 +25,7 @@ internal static class UserRestorer
         catch (KvException e)
         {
             throw new KvBackupException(KvBackupError.Failed,
-                $"all keys are restored, but not the users (kvctl: repeat with --users only): {e.Message}", e);
+                $"all keys are restored, but not the users (run the restore again to add them): {e.Message}", e);
         }
     }
 }

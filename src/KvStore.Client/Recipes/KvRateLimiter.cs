@@ -175,7 +175,8 @@ public sealed class KvRateLimiter
             _openings++;
             return result.Swapped;
         }
-        catch (KvException e) when (!e.OutcomeUnknown)
+        catch (KvException e)
+            when (e is { OutcomeUnknown: false } and not (KvUnavailableException or KvTimeoutException))
         {
             // Each refused request would otherwise leave a lease behind for a whole window.
             await _environment.GiveUpLeaseAsync(() => _client.Leases.RevokeAsync(lease, cancellationToken), _key)
