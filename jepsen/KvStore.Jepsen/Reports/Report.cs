@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using KvStore.Jepsen.Recording;
 using KvStore.Jepsen.Runs;
 using KvStore.Jepsen.Workloads;
@@ -7,14 +6,12 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>Writes the timeline, latency chart and results of a run to its directory, and prints a summary.</summary>
+/// <summary>Writes the page, latency chart and results of a run to its directory, and prints a summary.</summary>
 internal static class Report
 {
     public static void Write(RunOptions options, RunResult result, HistoryCheckResult judgement, TextWriter output)
     {
-        using (var page =
-            new StreamWriter(Path.Combine(options.Directory, "timeline.html"), append: false, new UTF8Encoding(false)))
-            Timeline.Write(judgement.Drawn, page);
+        ReportPage.Write(Path.Combine(options.Directory, "timeline.html"), OfRun(options, result, judgement));
         File.WriteAllText(Path.Combine(options.Directory, "latency.svg"),
             LatencyChart.Draw(result.Entries, result.Faults));
         File.WriteAllText(Path.Combine(options.Directory, "results.json"), ResultsJson.Write(options, result));
@@ -32,6 +29,54 @@ internal static class Report
         output.WriteLine(
             $"timeline {Path.Combine(options.Directory, "timeline.html")}, latency {Path.Combine(options.Directory, "latency.svg")}");
     }
+
+    /// <summary>Returns the report of a recorded history that was checked without a cluster.</summary>
+    public static RunReport OfHistory(string file, string workload, Verdict verdict, HistoryCheckResult judgement) =>
+        new()
+        {
+            Verdict = verdict,
+            Judgement = judgement,
+            HistoryFile = file,
+            Explanation = verdict == judgement.Verdict ? null : "No operation succeeded.",
+            Tested = [("History", file), ("Workload", workload)],
+            Command = CommandOf(["check", file, "--workload", workload]),
+        };
+
+    public static RunReport OfRun(RunOptions options, RunResult result, HistoryCheckResult judgement) => new()
+    {
+        Verdict = result.Verdict,
+        Judgement = judgement,
+        HistoryFile = Path.Combine(options.Directory, "history.jsonl"),
+        Explanation = result.Reason is { } reason ? $"The run had a problem: {reason}." : null,
+        Tested = [.. Settings(options)],
+        LeftOut = result.Skipped,
+        Command = CommandOf(["run", .. WithoutOptions(options.Arguments, "--out", "--seed"), "--seed",
+            Line($"{options.Seed}")]),
+        Entries = result.Entries,
+        Faults = result.Faults,
+        Gaps = CallGaps.Of(result.Entries, result.Faults, options.Workload.Name),
+    };
+
+    private static IEnumerable<(string Name, string Value)> Settings(RunOptions options)
+    {
+        yield return ("Workload", options.Workload.Name);
+        yield return ("Faults", options.NemesisNames);
+        yield return ("Nodes", Line($"{options.Nodes}{(options.Regions is { } regions ? $" in {regions}" : "")}"));
+        yield return ("Clients", Line($"{options.Clients}"));
+        yield return ("Duration", Line($"{options.Time.TotalSeconds:0.#} s"));
+        yield return ("Seed", Line($"{options.Seed}"));
+        if (options.Plant is { } plant) yield return ("Planted bug", plant);
+    }
+
+    /// <summary>Removes options that take a value, in the forms <c>--name value</c> and <c>--name=value</c>.</summary>
+    private static IEnumerable<string> WithoutOptions(IReadOnlyList<string> arguments, params string[] names) =>
+        arguments.Where((argument, i) =>
+            !names.Contains(argument.Split('=')[0]) && (i == 0 || !names.Contains(arguments[i - 1])));
+
+    private static string CommandOf(IEnumerable<string> arguments) =>
+        string.Join(' ', arguments.Prepend("tools/jepsen").Select(word =>
+            word.Length > 0 && word.All(c => char.IsAsciiLetterOrDigit(c) || "+,-./:=_".Contains(c))
+                ? word : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"));
 
     private static string Kind(IGrouping<string, Entry> kind) =>
         Line($"{kind.Key} {kind.Count(e => e.Outcome == Outcome.Completed)}/{kind.Count(e => e.Outcome == Outcome.Failed)}/{kind.Count(e => e.Outcome == Outcome.Unknown)}");

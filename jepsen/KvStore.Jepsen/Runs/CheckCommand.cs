@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text;
+using KvStore.Jepsen.Reports;
 using KvStore.Jepsen.Workloads;
 using KvStore.Linearizability;
 
@@ -38,16 +38,12 @@ internal static class CheckCommand
             throw new UsageException($"{file}: cannot be read: {e.Message}");
         }
 
-        if (parsed.GetValue(TimelineOption) is { } page)
-        {
-            using var writer = new StreamWriter(page, append: false, new UTF8Encoding(false));
-            Timeline.Write(judgement.Drawn, writer);
-        }
-
         output.WriteLine(judgement.Text);
         // A history without any successful operation proves nothing.
         var verdict = judgement is { Verdict: Verdict.Linearizable, Drawn.History.CompletedCount: 0 }
             ? Verdict.Unknown : judgement.Verdict;
+        if (parsed.GetValue(TimelineOption) is { } page)
+            ReportPage.Write(page, Report.OfHistory(file, workload.Name, verdict, judgement));
         output.WriteLine(verdict == judgement.Verdict ? $"{verdict}" : $"{verdict} (no operation succeeded)");
         return verdict == Verdict.Linearizable ? 0 : 1;
     }

@@ -86,6 +86,7 @@ internal static class RunCommand
                 + "between the nodes and the current server");
         var options = new RunOptions
         {
+            Arguments = rest,
             Workload = workload,
             Nemeses = nemeses,
             Time = parsed.GetValue(TimeOption),

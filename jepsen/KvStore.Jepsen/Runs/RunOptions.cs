@@ -15,6 +15,8 @@ internal sealed record RunOptions
     public int Seed { get; init; } = 1;
     /// <summary>The output directory of the run, which must not exist yet.</summary>
     public required string Directory { get; init; }
+    /// <summary>The arguments of the <c>run</c> command, which the report repeats.</summary>
+    public IReadOnlyList<string> Arguments { get; init; } = [];
     public required string Server { get; init; }
     /// <inheritdoc cref="Processes.ClusterOptions.Kvctl"/>
     public string? Kvctl { get; init; }

@@ -26,7 +26,8 @@ internal sealed class CombinedWorkload(IWorkload first, IWorkload second, string
         {
             var path = Path.ChangeExtension(file, $"{workload.Name}.jsonl");
             using (var part = new BufferedStream(File.Create(path))) HistoryFile.Write(part, [.. entries]);
-            return workload.Judge(path, cancellationToken);
+            var result = workload.Judge(path, cancellationToken);
+            return result with { File = result.File ?? path };
         }
     }
 

@@ -17,6 +17,12 @@ internal sealed record HistoryCheckResult(Verdict Verdict, string Text, CheckRes
         MemoryBytesMax = 2L << 30, TimeMax = TimeSpan.FromMinutes(5),
     };
 
+    /// <summary>The findings of the list-append checker.</summary>
+    public IReadOnlyList<ListAnomaly> Anomalies { get; init; } = [];
+
+    /// <summary>The file that the line numbers refer to, if only a part of the history was checked.</summary>
+    public string? File { get; init; }
+
     /// <summary>Runs the linearizability checker on the unmodified history file.</summary>
     /// <exception cref="HistoryFormatException">A line is malformed.</exception>
     public static HistoryCheckResult ByChecker(string file, CancellationToken cancellationToken) =>
@@ -28,14 +34,15 @@ internal sealed record HistoryCheckResult(Verdict Verdict, string Text, CheckRes
         return new HistoryCheckResult(result.Verdict, result.ToString(), result);
     }
 
-    /// <summary>Runs the list-append checker on the file. The timeline shows the anomalies, if there are any.</summary>
+    /// <summary>Runs the list-append checker on the file.</summary>
     /// <exception cref="HistoryFormatException">A line is malformed.</exception>
     public static HistoryCheckResult ByListAppend(string file, CancellationToken cancellationToken)
     {
         var result = ListAppendChecker.Check(History.Read(file), cancellationToken);
-        var drawn = result.Anomalies.Count == 0 ? result.History
-            : History.Of([.. result.Anomalies.SelectMany(anomaly => anomaly.Operations).DistinctBy(o => o.Line)]);
-        return new HistoryCheckResult(result.Verdict, result.ToString(), Drawing(result.Verdict, drawn));
+        return new HistoryCheckResult(result.Verdict, result.ToString(), Drawing(result.Verdict, result.History))
+        {
+            Anomalies = result.Anomalies,
+        };
     }
 
     /// <summary>
