@@ -96,6 +96,14 @@ public interface IKvCluster
     Task UndrainNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();
 
+    /// <inheritdoc cref="KvCluster.EvictLeadersAsync"/>
+    Task EvictLeadersAsync(ulong node, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.AllowLeadersAsync"/>
+    Task AllowLeadersAsync(ulong node, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.RemoveNodeAsync"/>
     Task RemoveNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();

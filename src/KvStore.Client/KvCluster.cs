@@ -317,6 +317,26 @@ public sealed class KvCluster : IKvCluster
             cancellationToken);
 
     /// <summary>
+    /// Keeps leaders off a node until <see cref="AllowLeadersAsync"/> is called, also across restarts. The node keeps
+    /// its replicas and votes, and still leads a group that no other node can lead. The call returns when the decision
+    /// is committed, and the leaders move within seconds.
+    /// </summary>
+    /// <param name="node">The node's id.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The node does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 8.</exception>
+    public Task EvictLeadersAsync(ulong node, CancellationToken cancellationToken = default) =>
+        CallAsync("evict_leaders", $"evict the leaders of node {node}",
+            (members, options) => members.SetLeaderEvictionAsync(new() { NodeId = node, Evicted = true }, options),
+            cancellationToken);
+
+    /// <summary>Allows a node to lead again after <see cref="EvictLeadersAsync"/>.</summary>
+    /// <inheritdoc cref="EvictLeadersAsync"/>
+    public Task AllowLeadersAsync(ulong node, CancellationToken cancellationToken = default) =>
+        CallAsync("allow_leaders", $"allow leaders on node {node}",
+            (members, options) => members.SetLeaderEvictionAsync(new() { NodeId = node }, options), cancellationToken);
+
+    /// <summary>
     /// Removes a drained node from the cluster. The removal is complete when <see cref="MapAsync"/> no longer lists the
     /// node.
     /// </summary>

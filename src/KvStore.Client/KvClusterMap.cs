@@ -44,7 +44,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
         (int)map.ClusterVersion,
         [.. map.Nodes.OrderBy(n => n.NodeId).Select(n => new KvNode(n.NodeId, n.ClientAddress, n.PeerAddress, n.Zone)
         {
-            State = (KvNodeState)n.State, Region = n.Region,
+            State = (KvNodeState)n.State, Region = n.Region, LeadersEvicted = n.LeadersEvicted,
         })],
         [.. map.Groups.OrderBy(g => g.GroupId).Select(
             g => new KvGroup(g.GroupId, g.LeaderNode, g.Term, [.. g.Replicas.Select(KvReplica.From)])
@@ -83,6 +83,9 @@ public sealed record KvNode(ulong Id, string ClientAddress, string PeerAddress, 
 
     /// <summary>The node's region, which may be empty.</summary>
     public string Region { get; init; } = "";
+
+    /// <summary>Whether <see cref="KvCluster.EvictLeadersAsync"/> keeps leaders off the node.</summary>
+    public bool LeadersEvicted { get; init; }
 }
 
 /// <summary>The membership state of a node.</summary>

@@ -2,6 +2,7 @@ using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Health;
 using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Leases;
@@ -226,6 +227,8 @@ public sealed class KvNode : IDisposable
 
     internal SpaceAlarms SpaceAlarms { get; }
 
+    internal NodeHealth Health => _runtime.Health;
+
     internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
 
     /// <summary>The operations on locks and elections.</summary>
@@ -323,7 +326,8 @@ public sealed class KvNode : IDisposable
 
     /// <summary>The groups whose replica on this node is a good choice for reads and watches.</summary>
     internal IEnumerable<GroupId> CurrentGroups(MonotonicTime now) => _replicas.View.Replicas
-        .Where(replica => !_runtime.IsStopping && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);
+        .Where(replica => !_runtime.IsStopping && Health.Status.Ailment == Ailment.None
+            && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);
 
     /// <summary>
     /// How long a request waits for its group to have a leader, which is twice the maximum election timeout. After

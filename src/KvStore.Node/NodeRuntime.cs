@@ -8,6 +8,7 @@ using KvStore.Node.Disk;
 using KvStore.Node.Expiry;
 using KvStore.Node.Forwarding;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Health;
 using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Leadership;
@@ -48,6 +49,7 @@ internal sealed class NodeRuntime
     private readonly FrameRouter _frames;
     private readonly HandOffScheduler _handOffLeaders;
     private readonly QueryServer _queries;
+    private readonly HealthMonitor _healthMonitor;
     private int _stopping;
 
     /// <remarks>
@@ -82,7 +84,13 @@ internal sealed class NodeRuntime
             maintenance.IsCompressing = () => Compression.IsBusy;
         }
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
-        WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
+        Health = new NodeHealth(options.Id, new PeerReports(RoundTrips), () => View.Map, time);
+        WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest)
+        {
+            Syncs = Health.Syncs,
+        };
+        _healthMonitor =
+            new HealthMonitor(options.Id, Health, WalWriter, RoundTrips, () => View.Map, services, failure, logger);
 
         Membership = new NodeMembership(options, directory, Peers, Registry, transport, _background, failure,
             createMeta: meta => Factory!.CreateMissing([meta]));
@@ -171,7 +179,7 @@ internal sealed class NodeRuntime
         _background.AddTimer(meter.Tick);
         Forwarder = new Forwarder(Registry, RoundTrips, services, failure);
         _frames = new FrameRouter(Peers, Membership, Registry, Workers, corrupt, CallWorkers, sender, _receiver,
-            _background, meter, Forwarder, time);
+            _background, meter, Forwarder, Health.Peers, time);
 
         bool IsDiskScarce() => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes;
 
@@ -193,6 +201,7 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
                 LockWaits = LockWaits, CpuTimePerCore = services.CpuTimePerCore, PromiseLimit = promiseLimit,
+                Health = Health,
                 CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
                     new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),
             });
@@ -222,6 +231,8 @@ internal sealed class NodeRuntime
     public NodeMembership Membership { get; }
     public OutdatedReplicas Outdated { get; }
     public WalWriter WalWriter { get; }
+    public NodeHealth Health { get; }
+
     public LeaseReadSwitch LeaseTrust { get; }
     public RoundTrips RoundTrips { get; } = new();
     public CallWorkers CallWorkers { get; }
@@ -266,6 +277,7 @@ internal sealed class NodeRuntime
         foreach (var worker in Workers.ApplyWorkers) worker.StartOn(_services.Workers);
         foreach (var loop in Workers.Loops) loop.StartOn(_services.Workers);
         Watches.StartOn(_services.Workers);
+        _healthMonitor.StartOn(_services.Workers);
         Compression?.StartOn(_services.Workers);
         Membership.Start();
         if (View.Map is { } map) MapApplied(map);
@@ -295,6 +307,7 @@ internal sealed class NodeRuntime
     private void MapApplied(ClusterMap map)
     {
         Registry.Publish(map);
+        Health.MapApplied(map);
         Budgets.Divide(map, _services.RecordStores);
         _services.Transport.SetPeers(map.Nodes.Where(node => node.Id != _options.Id)
             .ToDictionary(node => node.Id, node => PeerAddressesOf(Relocation.Apply(_options.Relocations, node), map)));

@@ -33,6 +33,9 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// <summary>Returns the CPU time that the process has used, divided by its number of cores.</summary>
     internal Func<TimeSpan> CpuTimePerCore { get; init; } = () => TimeSpan.Zero;
 
+    /// <summary>Returns the total time for which the garbage collector has paused the process.</summary>
+    internal Func<TimeSpan> GarbageCollectionTime { get; init; } = () => TimeSpan.Zero;
+
     /// <summary>Receives elections and changes of the cluster map, or is null.</summary>
     internal Replicas.IClusterEvents? Events { get; init; }
 

@@ -78,6 +78,26 @@ public sealed class RaftNode
         set => _replica.SendsCommitEagerly = value;
     }
 
+    /// <summary>
+    /// Whether a follower waits for one more election timeout before it campaigns, so that any other voter that can
+    /// win goes first. The replica still votes, and still wins if only its log is complete.
+    /// </summary>
+    public bool CampaignsLast
+    {
+        get => _replica.CampaignsLast;
+        set => _replica.CampaignsLast = value;
+    }
+
+    /// <summary>
+    /// The time that is added to <see cref="RaftOptions.DiskStallMax"/> because the other replicas' disks are slow too,
+    /// so that none of them would be a better leader.
+    /// </summary>
+    public TimeSpan DiskStallAllowance
+    {
+        get => _replica.DiskStallAllowance;
+        set => _replica.DiskStallAllowance = value;
+    }
+
     /// <summary>Processes a message from another replica. Misaddressed and invalid messages are ignored.</summary>
     public void Step(RaftMessage message, MonotonicTime now)
     {

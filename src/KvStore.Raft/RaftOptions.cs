@@ -13,6 +13,13 @@ public sealed record RaftOptions
     /// Heartbeats always carry the commit index, including the heartbeats that a follower read triggers.
     /// </summary>
     public bool CommitWaitsForTick { get; init; }
+    /// <summary>
+    /// Whether a leader commits an entry only when it is durable in its own log too. The leader cannot apply or
+    /// acknowledge the entry earlier anyway. But a linearizable read must wait for every committed entry, because a
+    /// follower may have served it, so an earlier commit makes reads wait for the leader's disk.
+    /// </summary>
+    public bool CommitWaitsForOwnWrite { get; init; }
+
     /// <summary>Election timeouts are drawn uniformly from [min, max).</summary>
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(500);
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(1000);

@@ -53,6 +53,12 @@ internal sealed class Replica
     /// <inheritdoc cref="RaftNode.SendsCommitEagerly"/>
     public bool SendsCommitEagerly { get; set; }
 
+    /// <inheritdoc cref="RaftNode.CampaignsLast"/>
+    public bool CampaignsLast { get; set; }
+
+    /// <inheritdoc cref="RaftNode.DiskStallAllowance"/>
+    public TimeSpan DiskStallAllowance { get; set; }
+
     /// <summary>The time of the latest input, which never decreases.</summary>
     public MonotonicTime Now { get; private set; }
 
@@ -88,7 +94,8 @@ internal sealed class Replica
     public bool IsHardStateUnwritten => HardState != _handedOut;
 
     /// <summary>Whether a write has been pending for so long that this replica should not be the leader.</summary>
-    public bool IsDiskStalled => Log.OldestWriteSince is { } since && Now >= since + Options.DiskStallMax;
+    public bool IsDiskStalled =>
+        Log.OldestWriteSince is { } since && Now >= since + Options.DiskStallMax + DiskStallAllowance;
 
     public void Advance(MonotonicTime now)
     {

@@ -13,6 +13,12 @@ internal static class NodeCommand
         The node receives no new replicas until `kvctl node undrain`. Ctrl-C stops the waiting, but not the drain.
         """;
 
+    private const string DoesEvict = """
+        Keeps leaders off a node until `kvctl node allow-leaders`, also across restarts.
+        The node keeps its replicas and votes, and still leads a group that no other node can lead.
+        The command returns at once. `kvctl node list` shows the leaders leaving.
+        """;
+
     private const string DoesRemove = """
         Removes (decommissions) a drained node permanently, and waits until it has left.
         A node that still has replicas is not removed. The node id is never reused.
@@ -31,17 +37,18 @@ internal static class NodeCommand
             builder.Runs(
                 CommandBuilder.New("list",
                     "Lists the nodes with their addresses, zone, membership state, numbers of replicas and "
-                    + "leaderships, bytes of keys and values, region, measured round trips to the other nodes, and "
-                    + "memory by use.",
+                    + "leaderships, bytes of keys and values, region, measured round trips to the other nodes, "
+                    + "memory by use, and whether an operator has evicted their leaders.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
         command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
-        var undrain =
-            CommandBuilder.New("undrain", "Cancels a drain, so that the node can receive replicas again.",
-                "kvctl node drain 2 --no-wait && kvctl node undrain 2");
-        var node = NodeOf(undrain);
-        command.Add(builder.Runs(undrain,
-            (parsed, context, token) => UndrainAsync(parsed.GetValue(node), context, token)));
+        command.Add(Changing(builder, "undrain", "Cancels a drain, so that the node can receive replicas again.",
+            "kvctl node drain 2 --no-wait && kvctl node undrain 2",
+            (cluster, node, token) => cluster.UndrainNodeAsync(node, token)));
+        command.Add(Changing(builder, "evict-leaders", DoesEvict, "kvctl node evict-leaders 2",
+            (cluster, node, token) => cluster.EvictLeadersAsync(node, token)));
+        command.Add(Changing(builder, "allow-leaders", "Allows a node to lead again after `kvctl node evict-leaders`.",
+            "kvctl node allow-leaders 2", (cluster, node, token) => cluster.AllowLeadersAsync(node, token)));
         command.Add(Waiting(builder, "remove", DoesRemove, RemoveAsync));
         command.Add(Waiting(builder, "replace", DoesReplace, ReplaceAsync));
         return command;
@@ -62,7 +69,7 @@ internal static class NodeCommand
         IReadOnlyDictionary<ulong, long> bytes, OutputFormat format) => CommandOutput.List(
         [
             "node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes", "region",
-            "round_trips", "memory",
+            "round_trips", "memory", "leaders_evicted",
         ],
         from state in states
         let n = state.Node
@@ -73,6 +80,7 @@ internal static class NodeCommand
             bytes.TryGetValue(n.Id, out var held) ? held : null, n.Region,
             state.Status is null ? null : RoundTripsOf(state.Status, format),
             state.Status?.Memory is { } memory ? MemoryOf(memory, format) : null,
+            format == OutputFormat.Json ? n.LeadersEvicted : n.LeadersEvicted ? "yes" : null,
         });
 
     /// <summary>
@@ -118,6 +126,19 @@ internal static class NodeCommand
             (parsed, context, token) => run(parsed.GetValue(node), !parsed.GetValue(noWait), context, token));
     }
 
+    private static Command Changing(CommandBuilder builder, string name, string does, string example,
+        Func<IKvCluster, ulong, CancellationToken, Task> change)
+    {
+        var command = CommandBuilder.New(name, does, example);
+        var node = NodeOf(command);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            await using var client = await context.ConnectAsync(token);
+            await change(client.Cluster, parsed.GetValue(node), token);
+            return ExitCode.Ok;
+        });
+    }
+
     private static Argument<ulong> NodeOf(Command command)
     {
         var node = new Argument<ulong>("NODE") { Description = "The node id, as shown by kvctl node list" };
@@ -146,14 +167,6 @@ internal static class NodeCommand
                 $"kvctl: node {node} is still being drained; to cancel the drain, run: kvctl node undrain {node}");
             throw;
         }
-    }
-
-    private static async Task<ExitCode> UndrainAsync(ulong node, CommandContext context,
-        CancellationToken cancellationToken)
-    {
-        await using var client = await context.ConnectAsync(cancellationToken);
-        await client.Cluster.UndrainNodeAsync(node, cancellationToken);
-        return ExitCode.Ok;
     }
 
     private static async Task<ExitCode> ReplaceAsync(ulong node, bool waits, CommandContext context,

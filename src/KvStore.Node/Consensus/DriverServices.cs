@@ -41,6 +41,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     public required LedGroupCounter Led { get; init; }
 
+    public required Health.NodeHealth Health { get; init; }
+
     /// <inheritdoc cref="NodeServices.CpuTimePerCore"/>
     public required Func<TimeSpan> CpuTimePerCore { get; init; }
 

@@ -13,9 +13,13 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class LeaderBalance(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
-    /// <summary>
-    /// The minimum time that a replica stays the leader, and the minimum interval between two transfers from one node.
-    /// </summary>
+    /// <summary>The time for which a replica leads before its leadership is balanced.</summary>
+    private static readonly TimeSpan Tenure = TimeSpan.FromSeconds(15);
+
+    /// <summary>The time in which a node's transfers to even out the counts reach the reports of its peers.</summary>
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The time for which a node is busy and transfers nothing before it sheds load.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -33,49 +37,48 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
         _next = now + Interval;
         var (cpu, policy) = (replica.Utilization.Cpu, services.Options.BalancingPolicy);
         if (cpu < policy.UtilizationHigh) _quietAt = now;
-        if (followers.LeadsFor(now) < Rest || services.Map() is not { } map
+        if (followers.LeadsFor(now) < Tenure || services.Map() is not { } map
             || map.Find(replica.Group) is not { Wanted.Count: 0 } group
             || map.Find(services.Options.Id) is not { } self)
             return;
+        // While a peer is sick, its groups stay where they have gone, so that none moves more than away and back.
+        var isIncident = group.Voters.Any(voter =>
+            services.Health.Peers.Of(voter.Node, now) is { Ailment: not 0 } or { Suspect: true });
         var candidates = group.Replicas
             .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
                 && followers.HasRespondedWithin(other.Id, now, services.Options.ElectionTimeoutMin)
                 && !followers.DeclinesLeadership(other.Id)
                 && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self)
                 && group.Placement.RankOf(node.Region) <= group.Placement.RankOf(self.Region))
-            .Select(other => (other.Id, Led: followers.LedByNodeOf(other.Id), Cpu: followers.CpuOfNodeOf(other.Id)))
+            .Select(other => (other.Id, other.Node, Cpu: followers.CpuOfNodeOf(other.Id),
+                Led: services.Led.ExpectedOf(other.Node, followers.LedByNodeOf(other.Id), now)))
             .ToList();
         if (candidates.Count == 0) return;
         var share = replica.Load.TotalRate() / Math.Max(policy.LoadMin, services.Led.TotalRate());
-        var (cost, led) = (share * cpu, services.Led.Count());
+        var (cost, led) = (share * cpu, services.Led.CountKept(now));
         var shedsLoad = map.Balancing == BalancingMode.On && now - _quietAt >= Rest && cost >= CpuMargin
-            && share <= LoadShareMax;
+            && share <= LoadShareMax && followers.LeadsFor(now) >= Rest;
         var forLoad = candidates.Where(other => shedsLoad && other.Cpu + cost < cpu - CpuMargin);
         // Evening out the counts should not undo a transfer for load. Only half of the cost counts here, because a
         // follower already does part of the work, and an overestimate would leave a restarted node without leaders.
-        var forCount = candidates.Where(other => other.Led + 1 < led
+        var forCount = candidates.Where(other => !isIncident && other.Led + 1 < led
             && (cost < CpuMargin || (other.Cpu ?? 0) + cost / 2 <= Math.Max(cpu, policy.UtilizationHigh)));
-        var successors = forLoad.OrderBy(other => other.Cpu).Concat(forCount.OrderBy(other => other.Led)).ToList();
-        if (successors is [var successor, ..] && services.Led.TryHandOver(now, Rest))
-            raft.TransferLeadership(successor.Id, now);
-    }
-}
+        if (forLoad.OrderBy(other => other.Cpu).ToList() is [var idlest, ..] && services.Led.TryHandOver(now, Rest))
+        {
+            Transfer(idlest.Id, idlest.Node, idlest.Led);
+        }
+        else if (forCount.OrderBy(other => other.Led).ToList() is [var emptiest, ..])
+        {
+            if (services.Led.TryHandOver(now, Pace)) Transfer(emptiest.Id, emptiest.Node, emptiest.Led);
+            else _next = now + Pace;
+        }
 
-/// <summary>Counts the data groups that this node leads. Thread-safe.</summary>
-internal sealed class LedGroupCounter(Func<NodeView> view)
-{
-    private long _handedOver = long.MinValue;
-
-    public int Count() => view().Replicas.Count(replica => replica.View.IsLeader && replica.Group != GroupId.Meta);
-
-    /// <summary>The operations per second of the groups that this node leads.</summary>
-    public double TotalRate() => view().Replicas.Sum(replica => replica.View.IsLeader ? replica.Load.TotalRate() : 0);
-
-    /// <summary>Returns true for at most one caller per <paramref name="rest"/> interval.</summary>
-    public bool TryHandOver(MonotonicTime now, TimeSpan rest)
-    {
-        var last = Volatile.Read(ref _handedOver);
-        return (last == long.MinValue || now - new MonotonicTime(last) >= rest)
-            && Interlocked.CompareExchange(ref _handedOver, now.Nanoseconds, last) == last;
+        void Transfer(ReplicaId successor, NodeId node, long ledBefore)
+        {
+            // Writes wait during a transfer, so one that fails is not repeated soon.
+            _next = now + Tenure;
+            raft.TransferLeadership(successor, now);
+            services.Led.NoteTransfer(replica.Group, node, ledBefore, now);
+        }
     }
 }

@@ -134,6 +134,14 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         }
     }
 
+    /// <summary>Returns when an entry was appended, or null if it is not an uncommitted entry of this queue.</summary>
+    public MonotonicTime? AppendedAt(LogIndex index)
+    {
+        foreach (var appended in _appended)
+            if (appended.Index == index) return appended.Times.Appended;
+        return null;
+    }
+
     /// <summary>Records that the entries up to this index are durable on this node.</summary>
     public void Logged(LogIndex last, MonotonicTime now)
     {

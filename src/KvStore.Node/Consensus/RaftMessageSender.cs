@@ -42,6 +42,9 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
                 message.GroupsLed = (uint)services.Led.Count();
                 message.CpuPercent = (uint)Math.Ceiling(100 * replica.Utilization.Cpu);
                 message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp;
+                // Leaders of earlier releases do not know the flag, but give nothing to a node that seems overloaded.
+                if (services.Health.DeclinesLeadership)
+                    (message.DeclinesLeadership, message.GroupsLed, message.CpuPercent) = (true, int.MaxValue, 100);
                 if (group == GroupId.Meta) message.ClusterVersion = ClusterVersions.Newest;
             }
             if (kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)

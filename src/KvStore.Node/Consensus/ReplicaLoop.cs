@@ -80,7 +80,7 @@ internal sealed class ReplicaLoop : NodeWorker
         _dirty.Clear();
         if (!_iteration.Wal.IsEmpty)
         {
-            _wal.Submit(_iteration.Wal);
+            _wal.Submit(_iteration.Wal, _iteration.Now);
             _iteration.Wal = _submissions.TryPop(out var submission) ? submission : new WalSubmission(this);
         }
         _iteration.Frames.Send();

@@ -1,4 +1,5 @@
 using KvStore.Node.Consensus;
+using KvStore.Node.Health;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -31,7 +32,7 @@ internal sealed class WalWriter : NodeWorker
     private (GroupId Group, LogIndex First) _asked;
     private volatile bool _awaitsCheckpoint;
     private volatile DiskLevel _disk;
-    private volatile bool _isRoomWanted;
+    private volatile bool _isRoomWanted, _isProbeWanted;
 
     /// <param name="wal">The WAL, which nothing else may write.</param>
     /// <param name="time">The node's clock.</param>
@@ -53,6 +54,8 @@ internal sealed class WalWriter : NodeWorker
         _inbox = new Inbox<WalSubmission>(this);
     }
 
+    public required SyncMeter Syncs { get; init; }
+
     /// <summary>How full the disk was after the last write or check.</summary>
     public DiskLevel Disk => _disk;
 
@@ -65,7 +68,19 @@ internal sealed class WalWriter : NodeWorker
 
     public override WorkerRole Role => WorkerRole.Log;
 
-    public void Submit(WalSubmission submission) => _inbox.Post(submission);
+    public void Submit(WalSubmission submission, MonotonicTime? now = null)
+    {
+        Syncs.Requested(now ?? _time.Now);
+        _inbox.Post(submission);
+    }
+
+    /// <summary>Asks for a sync even if there is nothing to write, to measure the disk. Thread-safe.</summary>
+    public void Probe(MonotonicTime now)
+    {
+        Syncs.Requested(now);
+        _isProbeWanted = true;
+        Wake();
+    }
 
     /// <summary>Asks the WAL to delete the files that it keeps for reuse. Thread-safe.</summary>
     public void WantRoom()
@@ -76,6 +91,7 @@ internal sealed class WalWriter : NodeWorker
 
     protected override MonotonicTime? RunIteration()
     {
+        Syncs.BeginIteration(_time.Now);
         if (_isRoomWanted)
         {
             _isRoomWanted = false;
@@ -91,14 +107,31 @@ internal sealed class WalWriter : NodeWorker
         {
             if (_measures is null) _wal.Write(_batch);
             else WriteMeasured(_measures);
+            Syncs.Synced(BytesOf(_batch), _time.Now);
             _batch.Clear();
         }
+        else if (_isProbeWanted && _wal.TryProbe())
+        {
+            Syncs.Synced(0, _time.Now);
+        }
+        _isProbeWanted = false;
         foreach (var submission in submissions)
         {
             submission.Written?.Invoke();
             submission.Loop.Post(LoopInput.Durable(submission));
         }
-        return AfterWrite();
+        var again = AfterWrite();
+        Syncs.EndIteration(_time.Now);
+        return again;
+    }
+
+    private static long BytesOf(WalBatch batch)
+    {
+        var bytes = 0L;
+        foreach (var record in batch.Records)
+            for (var i = 0; record.Kind == WalRecordKind.Entries && i < record.Entries.Count; i++)
+                bytes += record.Entries[i].Payload.Length;
+        return bytes;
     }
 
     private void WriteMeasured(NodeWorkerMetrics measures)

@@ -120,6 +120,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     private static ClusterFeature FeatureOf(ChangeClusterMap change) => change switch
     {
         { CreateIndex: not null } or { SetIndexProgress: not null } => ClusterFeature.Indexes,
+        { SetLeaderEviction: not null } => ClusterFeature.EvictingLeaders,
         { PlaceKeyspace: not null } => ClusterFeature.Regions,
         { BeginHandOff: not null } or { BeginMerge: not null } => ClusterFeature.MovingRanges,
         _ => ClusterFeature.ChangingMap,

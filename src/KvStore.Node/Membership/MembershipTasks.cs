@@ -31,6 +31,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(5);
 
     private readonly LeaderBalance _balance = new(replica, services, followers);
+    private readonly LeaderEviction _eviction = new(replica, services, followers);
     private readonly LeaderPreference _preference = new(services, followers);
     private readonly CatchUpTracker _marks = new(services.Options.ElectionTimeoutMin);
     private readonly FollowerReports _reports = new(replica, services, followers);
@@ -49,6 +50,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         _marks.Note(raft.LastIndex, now);
         _reports.Run(raft, now);
         if (replica.Corruption is not null && TryResign(raft, now)) return;
+        if (_eviction.TryRun(raft, _marks, now)) return;
         if (services.Map() is not { } map || !map.Supports(ClusterFeature.ChangingMap)
             || map.Find(replica.Group) is not { } group)
             return;

@@ -2,6 +2,7 @@ using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Forwarding;
+using KvStore.Node.Health;
 using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
@@ -18,7 +19,8 @@ namespace KvStore.Node.Runtime;
 internal sealed class FrameRouter(
     PeerIdentities peers, NodeMembership membership, ReplicaRegistry registry, ReplicaWorkers workers,
     CorruptReplicaReplacer corrupt, CallWorkers calls, SnapshotSender sender, SnapshotReceiver receiver,
-    BackgroundWorker background, RoundTripMeter roundTrips, Forwarder forwarder, ITimeSource time) : IFrameReceiver
+    BackgroundWorker background, RoundTripMeter roundTrips, Forwarder forwarder, PeerReports health,
+    ITimeSource time) : IFrameReceiver
 {
     public void Received(NodeId from, PeerFrame frame) => Received(from, frame, PeerConnection.Unidentified);
 
@@ -27,6 +29,7 @@ internal sealed class FrameRouter(
         if (peers.IsOutdated(from)) return;
         if (frame.Forwarding is { } batch) forwarder.Received(from, batch, connection);
         membership.Received(from, frame);
+        if (frame.Health is { } report) health.Received(from, report, time.Now);
         roundTrips.Received(from, frame);
         if (AddresseeOfMetaLeader(frame) is { } addressee) MetaLeaderAddressed(addressee, from);
         if (frame.Messages.Count > 0) PostToLoops(from, frame);

@@ -188,6 +188,7 @@ internal sealed class ReplicaFactory(
     private RaftOptions RaftOptionsOf(GroupId group, ReplicaId id) => new()
     {
         Group = group, Self = id, Seed = random.Next(), HeartbeatInterval = options.HeartbeatInterval,
+        CommitWaitsForOwnWrite = true,
         CommitWaitsForTick = true, ElectionTimeoutMin = options.ElectionTimeoutMin,
         ElectionTimeoutMax = options.ElectionTimeoutMax, ClockDriftMax = options.ClockDriftMax,
         // Allow two large batches beyond GroupBytes. The proposal queue pauses only after it has reached GroupBytes,

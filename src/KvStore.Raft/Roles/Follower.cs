@@ -12,6 +12,9 @@ internal sealed class Follower(Replica replica) : Role(replica)
     {
         Replica.Reads.Tick();
         if (Replica.Now < Replica.ElectionDue) return;
+        if (Replica.CampaignsLast && !Replica.Configuration.IsSoleVoter(Replica.Self)
+            && Replica.Now < Replica.ElectionDue + Replica.Options.ElectionTimeoutMax)
+            return;
         if (Replica.MayCampaign) Campaign();
         else Replica.ResetElectionTimer();
     }

@@ -315,6 +315,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
     private void CommitWhatQuorumHolds()
     {
         var index = _progress.QuorumMatch();
+        if (Replica.Options.CommitWaitsForOwnWrite && _progress.Own is { } own) index = LogIndex.Min(index, own.Match);
         if (index <= Log.Commit || Log.TermAt(index) != Replica.Term) return;
         var isChangeDecided = Replica.Configurations.LatestIndex > Log.Commit
             && Replica.Configurations.LatestIndex <= index;

@@ -32,6 +32,7 @@ internal static class AuditSubjects
         AddNodeRequest r => $"node at {r.PeerAddress}",
         DrainNodeRequest r => $"node {r.NodeId}",
         UndrainNodeRequest r => $"node {r.NodeId}",
+        SetLeaderEvictionRequest r => $"node {r.NodeId}: {(r.Evicted ? "evict" : "allow")}",
         RemoveNodeRequest r => $"node {r.NodeId}",
         ReplaceNodeRequest r => $"node {r.NodeId}",
         ReseedReplicaRequest r => $"group {r.GroupId} on node {r.NodeId}",

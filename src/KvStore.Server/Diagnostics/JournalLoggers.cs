@@ -33,6 +33,8 @@ internal sealed class JournalLoggers(ILoggerFactory loggers, EventJournal journa
             [(17, "ClockWrong")] = JournalKind.Node,
             [(170, "Short")] = JournalKind.Node,
             [(171, "Recovered")] = JournalKind.Node,
+            [(430, "Sick")] = JournalKind.Node,
+            [(431, "Healthy")] = JournalKind.Node,
             [(3006, "DiskNearlyFull")] = JournalKind.Node,
             [(3007, "DiskHasRoom")] = JournalKind.Node,
             [(1, "LinkUp")] = JournalKind.Network,

@@ -39,6 +39,8 @@ internal static class MapEvents
                     NodeState.Leaving => "is being drained and will be removed",
                     _ => "is no longer being drained",
                 };
+            if (before.LeadersEvicted != after.LeadersEvicted)
+                yield return after.LeadersEvicted ? "has its leaders evicted by an operator" : "may lead again";
             if ((before.ClientAddress, before.PeerAddress) != (after.ClientAddress, after.PeerAddress))
                 yield return $"now has the addresses {after.ClientAddress} and {after.PeerAddress}";
             if ((before.Region, before.Zone) != (after.Region, after.Zone))

@@ -17,7 +17,7 @@ internal sealed class EtcdLeadership(KvNode node)
     {
         if (!node.Leads(group)) throw EtcdError.NotLeader.ToException();
         if (target == node.Id) return;
-        if (!node.TransferLeadership(group, target))
+        if (node.Health.TransferRefusal(target) is not null || !node.TransferLeadership(group, target))
             throw (node.Leads(group) ? EtcdError.BadLeaderTransferee : EtcdError.NotLeader).ToException();
         for (var waited = TimeSpan.Zero; node.LeaderOf(group) != target; waited += PollInterval)
         {

@@ -80,7 +80,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 {
                     NodeId = n.Id.Value, ClientAddress = ClientAddresses.Find(node, n, authority),
                     PeerAddress = node.WithAddresses(n).PeerAddress, Zone = n.Zone, State = StateOf(n),
-                    Region = n.Region,
+                    Region = n.Region, LeadersEvicted = n.LeadersEvicted,
                 });
         foreach (var g in map.Groups)
         {
@@ -205,6 +205,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         if (replicas.All(r => r.Node != target || r.IsReadReplica))
             throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"target_node: node {target} has only a read replica of group {group}, which cannot lead");
+        if (node.LeaderOf(group) != target && node.Health.TransferRefusal(target) is { } refusal)
+            throw new NodeException(NodeErrorCode.FailedPrecondition, $"target_node: {refusal}");
         if (node.Leads(group))
         {
             if (target != node.Id && !node.TransferLeadership(group, target))

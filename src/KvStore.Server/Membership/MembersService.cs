@@ -116,6 +116,15 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
         return new UndrainNodeResponse();
     }
 
+    public async Task<SetLeaderEvictionResponse> SetLeaderEviction(SetLeaderEvictionRequest request,
+        RequestContext context)
+    {
+        var change = new SetLeaderEviction { NodeId = request.NodeId, Evicted = request.Evicted };
+        await ChangeNodeAsync(new NodeId(request.NodeId), new ChangeClusterMap { SetLeaderEviction = change }, context)
+            .ConfigureAwait(false);
+        return new SetLeaderEvictionResponse();
+    }
+
     public async Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, RequestContext context)
     {
         var id = new NodeId(request.NodeId);
@@ -160,12 +169,14 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
         [.. map.Groups.Where(group => group.Id != GroupId.Meta
             && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id)).Select(group => group.Id)];
 
-    private async Task SetStateAsync(NodeId id, NodeState state, RequestContext context)
+    private Task SetStateAsync(NodeId id, NodeState state, RequestContext context) =>
+        ChangeNodeAsync(id, new() { SetNodeState = new() { NodeId = id.Value, State = (uint)state } }, context);
+
+    private async Task ChangeNodeAsync(NodeId id, ChangeClusterMap change, RequestContext context)
     {
-        var change = new SetNodeState { NodeId = id.Value, State = (uint)state };
         try
         {
-            await ChangeAsync(new ChangeClusterMap { SetNodeState = change }, context).ConfigureAwait(false);
+            await ChangeAsync(change, context).ConfigureAwait(false);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition
             && node.Map is { } map && map.Supports(ClusterFeature.ChangingMap) && map.Find(id) is null)

@@ -131,6 +131,7 @@ internal static class NativeMethodTable
             new(s => s.AddNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.DrainNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.UndrainNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
+            new(s => s.SetLeaderEviction, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.RemoveNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.ReseedReplica, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.ReplaceNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),

@@ -95,6 +95,7 @@ internal sealed class NodeMetrics : IDisposable
         KeyspaceMetrics.Describe(_meter, node);
         IndexMetrics.Describe(_meter, node);
         BalancingMetrics.Describe(_meter, node);
+        SicknessMetrics.Describe(_meter, node.Health);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber, node);
         Counters("kvstore_internal_errors_total", () => [new(node.RequestFailures.Count)],
             "Unexpected exceptions that were confined to a request. Investigate if it increases.");

@@ -48,7 +48,7 @@ internal sealed class NodeStage : IDisposable
                 new NodeServices(files, stores, time, ports.Transport, _workers, environment.Loggers, seed)
                 {
                     Measures = instruments.Workers, ReportStartupStage = reportProgress, MemoryGauge = gauge,
-                    Events = instruments.Events,
+                    Events = instruments.Events, GarbageCollectionTime = GC.GetTotalPauseDuration,
                     CpuTimePerCore = () => Environment.CpuUsage.TotalTime / Environment.ProcessorCount,
                 });
         }

@@ -229,6 +229,9 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
 {
     public NodeState State { get; init; }
 
+    /// <summary>Whether an operator keeps leaders off the node. The node keeps its replicas and its votes.</summary>
+    public bool LeadersEvicted { get; init; }
+
     /// <summary>The number of data groups that the node has memory for, or 0 if there is no such limit.</summary>
     public int GroupsMax { get; init; }
 

@@ -50,6 +50,8 @@ internal static class ClusterMapChanges
                 NodeChanges.SetLocation(map, command.SetNodeLocation),
             ChangeClusterMap.ChangeOneofCase.SetNodeCapacity when map.Supports(ClusterFeature.NodeCapacity) =>
                 NodeChanges.SetCapacity(map, command.SetNodeCapacity),
+            ChangeClusterMap.ChangeOneofCase.SetLeaderEviction when map.Supports(ClusterFeature.EvictingLeaders) =>
+                NodeChanges.SetLeaderEviction(map, command.SetLeaderEviction),
             ChangeClusterMap.ChangeOneofCase.PlaceKeyspace when map.Supports(ClusterFeature.Regions) =>
                 PolicyChanges.PlaceKeyspace(map, command.PlaceKeyspace),
             ChangeClusterMap.ChangeOneofCase.PlaceGroup when map.Supports(ClusterFeature.Regions) =>

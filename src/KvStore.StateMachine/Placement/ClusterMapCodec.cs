@@ -99,7 +99,8 @@ internal static class ClusterMapCodec
         new() { NodeId = node.Id.Value, ClientAddress = node.ClientAddress, PeerAddress = node.PeerAddress,
             Zone = node.Zone, State = (uint)node.State, Incarnation = ByteString.CopyFrom(node.Incarnation.Span),
             LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected, ReplaceRequest = node.ReplaceRequest,
-            EtcdPorts = node.EtcdPorts, Region = node.Region, GroupsMax = (uint)node.GroupsMax };
+            EtcdPorts = node.EtcdPorts, Region = node.Region, GroupsMax = (uint)node.GroupsMax,
+            LeadersEvicted = node.LeadersEvicted };
 
     public static GroupRecord ToRecord(GroupDescriptor group) => new()
     {
@@ -128,7 +129,7 @@ internal static class ClusterMapCodec
         State = (NodeState)record.State, Incarnation = record.Incarnation.Memory,
         LostReplica = new ReplicaId(record.LostReplicaId), IsExpected = record.Expected,
         ReplaceRequest = record.ReplaceRequest, EtcdPorts = record.EtcdPorts, Region = record.Region,
-        GroupsMax = (int)record.GroupsMax,
+        GroupsMax = (int)record.GroupsMax, LeadersEvicted = record.LeadersEvicted,
     };
 
     private static GroupDescriptor Group(GroupRecord record) =>

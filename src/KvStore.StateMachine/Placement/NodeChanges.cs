@@ -146,6 +146,14 @@ internal static class NodeChanges
         map.Find(new NodeId(command.NodeId)) is { } node && node.GroupsMax != command.GroupsMax
             ? With(map, node with { GroupsMax = (int)command.GroupsMax }) : MapChange.None();
 
+    public static MapChange SetLeaderEviction(ClusterMap map, SetLeaderEviction command)
+    {
+        var id = new NodeId(command.NodeId);
+        if (map.Find(id) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, id));
+        return node.LeadersEvicted == command.Evicted
+            ? MapChange.None() : With(map, node with { LeadersEvicted = command.Evicted });
+    }
+
     public static MapChange SetState(ClusterMap map, SetNodeState command)
     {
         var (id, state) = (new NodeId(command.NodeId), (NodeState)command.State);

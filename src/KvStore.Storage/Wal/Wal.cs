@@ -217,6 +217,18 @@ public sealed class Wal : IDisposable
         }
     }
 
+    /// <summary>
+    /// Writes and syncs a seal record even if none is due, so that the writer can measure an idle disk. Returns false
+    /// without writing if space is scarce.
+    /// </summary>
+    public bool TryProbe()
+    {
+        if (!HasRoom || IsAtTarget) return false;
+        _isSealed = false;
+        Seal();
+        return true;
+    }
+
     /// <summary>Returns a reader for a group's durable entries.</summary>
     public ILogSource LogOf(GroupId group) => new LogReader(this, group, _seed);
 

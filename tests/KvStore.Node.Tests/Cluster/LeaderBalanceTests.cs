@@ -24,6 +24,26 @@ public class LeaderBalanceTests
         Assert.True(Led(cluster).Max() - Led(cluster).Min() <= 1);
     }
 
+    [Theory, InlineData(12, false), InlineData(12, true), InlineData(48, false)]
+    public void Leaders_are_even_within_30_seconds_after_a_rolling_restart(int groups, bool crashes)
+    {
+        using var cluster = VirtualCluster.Started(2, configure: options => options with { DataGroups = groups });
+        foreach (var node in cluster.Nodes)
+        {
+            if (crashes) node.Crash();
+            else cluster.Run(node.Node.StopAsync(TimeSpan.FromSeconds(5)));
+            if (!crashes) node.Stopped();
+            cluster.RunFor(TimeSpan.FromSeconds(1));
+            node.Start();
+            cluster.WaitUntilReady();
+        }
+        using var moves = new LeaderMoves(cluster);
+        cluster.RunFor(TimeSpan.FromSeconds(28));
+
+        Assert.Equal([groups / 3, groups / 3, groups / 3], Led(cluster));
+        Assert.True(moves.Most == 1, $"{moves}");
+    }
+
     [Fact]
     public void A_busy_node_gives_away_one_of_two_busy_groups_within_45_seconds()
     {

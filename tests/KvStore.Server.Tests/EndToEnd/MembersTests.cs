@@ -35,6 +35,24 @@ public sealed class MembersTests
     }
 
     [Fact]
+    public async Task Leaders_are_evicted_from_one_of_three_nodes_and_allowed_again()
+    {
+        await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3);
+        await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
+
+        await client.Cluster.EvictLeadersAsync(1);
+        await MapAsync(client, map => map.Nodes[0].LeadersEvicted && map.Groups.All(group => group.Leader > 1),
+            "node 1 leads nothing");
+        var refused = await Assert.ThrowsAsync<KvPreconditionFailedException>(
+            () => client.Cluster.TransferLeadershipAsync(0, 1));
+        Assert.Contains("kvctl node allow-leaders 1", refused.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<KvNotFoundException>(() => client.Cluster.EvictLeadersAsync(9));
+
+        await client.Cluster.AllowLeadersAsync(1);
+        await MapAsync(client, map => !map.Nodes[0].LeadersEvicted, "node 1 may lead");
+    }
+
+    [Fact]
     public async Task A_node_leaves_under_writes_and_nothing_is_lost()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 4, replicas: 3);

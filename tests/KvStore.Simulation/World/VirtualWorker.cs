@@ -10,6 +10,9 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
 
     private MonotonicTime? _due;
     private bool _woken = true;
+
+    /// <summary>For the writer of a slow disk, the time at which the requested sync completes.</summary>
+    private MonotonicTime? _syncedAt;
     /// <summary>Whether the worker is paused within an iteration while the rest of the simulation continues.</summary>
     private bool _isInside;
 
@@ -28,7 +31,7 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
         get
         {
             if (IsStalled || _isInside) return Never;
-            if (_woken) return Always;
+            if (_woken) return _syncedAt is { } synced ? clock.TrueTimeOf(synced).Nanoseconds : Always;
             return _due is { } due ? clock.TrueTimeOf(due).Nanoseconds : Never;
         }
     }
@@ -36,6 +39,7 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
     public void Wake()
     {
         if (_woken) return;
+        _syncedAt = host.SyncDelay > TimeSpan.Zero && worker.Role == WorkerRole.Log ? clock.Now + host.SyncDelay : null;
         _woken = true;
         host.Update(this);
     }

@@ -63,6 +63,9 @@ internal sealed class VirtualWorkerHost(NodeClock clock) : IWorkerHost
 
     public void Stop() => IsStopped = true;
 
+    /// <summary>Simulates a slow disk: the WAL writer runs this long after it was woken.</summary>
+    public TimeSpan SyncDelay { get; set; }
+
     /// <summary>Workers whose names have this prefix are stalled. Null lets all workers run.</summary>
     public string? Stalled
     {

@@ -1,0 +1,82 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Transport;
+using KvStore.Raft;
+
+namespace KvStore.Node.Health;
+
+/// <summary>
+/// The latest health reports of the other nodes. Nodes of earlier releases send none, so their measures are bounded
+/// by the time in which they answer pings and acknowledge entries. Thread-safe.
+/// </summary>
+internal sealed class PeerReports(RoundTrips roundTrips)
+{
+    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(3);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<NodeId, (HealthReport Report, MonotonicTime At)> _reports = [];
+    private readonly Dictionary<NodeId, (TimeSpan Longest, MonotonicTime At)> _acknowledgements = [];
+    private volatile bool _areIncomplete;
+
+    /// <summary>Whether a responsive peer sends no reports, so that <see cref="Acknowledged"/> is of use.</summary>
+    public bool AreIncomplete => _areIncomplete;
+
+    public void Received(NodeId from, HealthReport report, MonotonicTime now)
+    {
+        lock (_lock) _reports[from] = (report, now);
+    }
+
+    /// <summary>Records the time from appending an entry until the peer had stored it.</summary>
+    public void Acknowledged(NodeId from, TimeSpan latency, MonotonicTime now)
+    {
+        lock (_lock)
+            if (!_acknowledgements.TryGetValue(from, out var old) || latency > old.Longest || now - old.At > AgeMax / 2)
+                _acknowledgements[from] = (latency, now);
+    }
+
+    /// <summary>Returns the peer's report, or null if it has sent none recently.</summary>
+    public HealthReport? Of(NodeId node, MonotonicTime now)
+    {
+        lock (_lock) return _reports.TryGetValue(node, out var last) && now - last.At < AgeMax ? last.Report : null;
+    }
+
+    /// <summary>Describes those of the peers that respond. Only round trips within a region are comparable.</summary>
+    public List<PeerHealth> Describe(IEnumerable<(NodeId Id, bool IsInRegion)> peers, MonotonicTime now)
+    {
+        var (described, areIncomplete) = (new List<PeerHealth>(), false);
+        foreach (var (id, isInRegion) in peers)
+        {
+            if (Of(id, now) is { } report)
+            {
+                described.Add(new PeerHealth(
+                    new NodeMeasures(report.HasSyncUs ? TimeSpan.FromMicroseconds(report.SyncUs) : null,
+                        TimeSpan.FromMicroseconds(report.SchedulingDelayUs),
+                        isInRegion && report.HasRoundTripUs ? TimeSpan.FromMicroseconds(report.RoundTripUs) : null),
+                    report.Recovering ? Ailment.None : (Ailment)report.Ailment));
+            }
+            else if (!roundTrips.Unresponsive.Contains(id)
+                && roundTrips.Peers.FirstOrDefault(peer => peer.Node == id) is { Node.Value: > 0 } link)
+            {
+                described.Add(new PeerHealth(new NodeMeasures(AcknowledgementOf(id, now), link.Smoothed)));
+                areIncomplete = true;
+            }
+        }
+        _areIncomplete = areIncomplete;
+        return described;
+    }
+
+    /// <summary>Returns the current sync time of the fastest peer, or zero if no peer reports.</summary>
+    public TimeSpan FastestSync(MonotonicTime now)
+    {
+        var fastest = uint.MaxValue;
+        lock (_lock)
+            foreach (var (report, at) in _reports.Values)
+                if (now - at < AgeMax) fastest = Math.Min(fastest, report.CurrentSyncUs);
+        return TimeSpan.FromMicroseconds(fastest == uint.MaxValue ? 0 : fastest);
+    }
+
+    private TimeSpan? AcknowledgementOf(NodeId node, MonotonicTime now)
+    {
+        lock (_lock)
+            return _acknowledgements.TryGetValue(node, out var last) && now - last.At < AgeMax ? last.Longest : null;
+    }
+}
