@@ -231,6 +231,8 @@ public sealed class KvNode : IDisposable
 
     internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
 
+    internal Transport.LinkTable Links => _runtime.Links;
+
     /// <summary>The operations on locks and elections.</summary>
     public LockOperations Locks { get; }
 

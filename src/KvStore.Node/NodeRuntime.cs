@@ -175,9 +175,10 @@ internal sealed class NodeRuntime
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
         Factory = new ReplicaFactory(options, services, directory, wal, Registry, Workers, Membership, removal,
             Outdated, _background, room, promiseLimit.Earlier, random, logger);
-        var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
+        Links = new LinkTable(transport, RoundTrips, options.Id, logger);
+        var meter = new RoundTripMeter(options, RoundTrips, Links, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
-        Forwarder = new Forwarder(Registry, RoundTrips, services, failure);
+        Forwarder = new Forwarder(Registry, RoundTrips, Links, services, failure);
         _frames = new FrameRouter(Peers, Membership, Registry, Workers, corrupt, CallWorkers, sender, _receiver,
             _background, meter, Forwarder, Health.Peers, time);
 
@@ -236,6 +237,7 @@ internal sealed class NodeRuntime
     public LeaseReadSwitch LeaseTrust { get; }
     public RoundTrips RoundTrips { get; } = new();
     public CallWorkers CallWorkers { get; }
+    public LinkTable Links { get; }
 
     /// <summary>The worker for calls that belong to no group's traffic.</summary>
     public GroupCalls Calls => CallWorkers.All[0];

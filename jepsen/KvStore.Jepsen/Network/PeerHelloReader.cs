@@ -5,14 +5,14 @@ namespace KvStore.Jepsen.Network;
 
 /// <summary>
 /// Reads the first frame of a peer connection to identify the connecting node. The frame consists of a length, a
-/// checksum and a Hello message (docs/internals/formats/peer.md).
+/// checksum and a Hello message (docs/internals/formats/peer.md). In a tunnel, the connecting node is the relay.
 /// </summary>
 internal static class PeerHelloReader
 {
     private const int HeaderBytes = 8;
     private const int HelloBytesMax = 4096;
-    private const int NodeIdField = 2;
-    private const int LengthDelimited = 2;
+    private const int NodeIdField = 2, RelayedByField = 21;
+    private const int Fixed64 = 1, LengthDelimited = 2;
 
     /// <returns>The id of the connecting node (null with TLS) and the bytes that were read, or null if no valid
     /// greeting arrived.</returns>
@@ -35,17 +35,18 @@ internal static class PeerHelloReader
 
     private static int? NodeOf(ReadOnlySpan<byte> hello)
     {
+        int? node = null;
         while (hello.Length > 0)
         {
             var tag = Varint(ref hello);
-            var number = Varint(ref hello);
-            if (tag >> 3 == NodeIdField) return (int)number;
-            if ((tag & 7) != LengthDelimited) continue;
+            var number = (tag & 7) == Fixed64 ? sizeof(ulong) : Varint(ref hello);
+            if (tag >> 3 is NodeIdField or RelayedByField) node = (int)number;
+            if ((tag & 7) is not (Fixed64 or LengthDelimited)) continue;
             if (number > (ulong)hello.Length) return null;
             hello = hello[(int)number..];
         }
 
-        return null;
+        return node;
     }
 
     private static ulong Varint(ref ReadOnlySpan<byte> bytes)

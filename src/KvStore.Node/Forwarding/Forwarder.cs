@@ -13,8 +13,8 @@ namespace KvStore.Node.Forwarding;
 /// requests and responses as opaque bytes. Calls do not pass through its worker, which only checks the pending ones
 /// periodically. Thread-safe.
 /// </summary>
-internal sealed class Forwarder(ReplicaRegistry replicas, RoundTrips roundTrips, NodeServices services,
-    NodeFailure failure) : NodeWorker("forwarding", failure)
+internal sealed class Forwarder(ReplicaRegistry replicas, RoundTrips roundTrips, LinkTable paths,
+    NodeServices services, NodeFailure failure) : NodeWorker("forwarding", failure)
 {
     /// <summary>A large batch is divided into several work items, so that it can use several threads.</summary>
     public const int CallsPerWorkItem = 32;
@@ -74,11 +74,14 @@ internal sealed class Forwarder(ReplicaRegistry replicas, RoundTrips roundTrips,
         return pending;
     }
 
-    /// <summary>Returns a test of whether the peer is unresponsive, or has been replaced as a group's leader.</summary>
+    /// <summary>
+    /// Returns a test of whether the peer is unresponsive, its path has failed, or it has been replaced as a group's
+    /// leader.
+    /// </summary>
     public Func<bool> DetectLossOf(NodeId peer, GroupId? asLeaderOf)
     {
-        var leaderBefore = KnownLeader(asLeaderOf);
-        return () => roundTrips.Unresponsive.Contains(peer)
+        var (leaderBefore, relay) = (KnownLeader(asLeaderOf), paths.RelayOf(peer));
+        return () => roundTrips.Unresponsive.Contains(peer) || paths.HasFailed(peer, relay)
             || (KnownLeader(asLeaderOf) is var leader && leader != NodeId.None && leader != peer
                 && leader != leaderBefore);
     }

@@ -26,6 +26,21 @@ public interface ITransport
 
     /// <summary>Sends a frame without waiting. The transport takes ownership of the frame.</summary>
     void Send(NodeId to, PeerFrame frame);
+
+    /// <summary>Like <see cref="Send"/>, but uses the direct link even while other frames are relayed.</summary>
+    void SendDirectly(NodeId to, PeerFrame frame) => Send(to, frame);
+
+    /// <summary>
+    /// Sends the frames for a node through a third node, or directly again if <paramref name="relay"/> is none. It
+    /// neither waits nor calls the receiver. Frames on the new path may overtake those on the old one.
+    /// </summary>
+    void Relay(NodeId to, NodeId relay)
+    {
+    }
+
+    /// <summary>Returns the node through which traffic to a node passes now, or none if it goes directly.</summary>
+    NodeId RelayOf(NodeId node) => NodeId.None;
+
     /// <summary>
     /// Sets the receiver, once, before the first frame. The receiver may be called on any thread and must return
     /// quickly.

@@ -9,10 +9,11 @@ namespace KvStore.Node.Transport;
 /// <summary>
 /// Pings every node of the cluster map once per second, and publishes the round-trip times. Raft's heartbeats are not
 /// sufficient, because followers exchange none with each other. Only the answer to the newest ping counts, so a paused
-/// peer cannot produce a sample of more than about a second. Thread-safe.
+/// peer cannot produce a sample of more than about a second. The pings also feed the <see cref="LinkTable"/>.
+/// Thread-safe.
 /// </summary>
-internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, Func<ClusterMap?> map,
-    ITransport transport, ITimeSource time, ILogger logger)
+internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, LinkTable links,
+    Func<ClusterMap?> map, ITransport transport, ITimeSource time, ILogger logger)
 {
     private const int SamplesMax = 16;
 
@@ -26,6 +27,11 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
     /// lengthen any timeout.
     /// </summary>
     private const int MissesMax = 10;
+
+    /// <summary>
+    /// The bit of a ping's id that marks the direct link. Earlier releases always set it, and echo it in their answers.
+    /// </summary>
+    private const ulong Direct = 1;
 
     private const int MissesUntilUnresponsive = 3;
     private const int RoundTripsPerElectionTimeout = 5;
@@ -53,18 +59,25 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
             }
             Publish();
         }
-        foreach (var node in others) transport.Send(node, new PeerFrame { Ping = IdOf(now) });
+        var report = links.BeginRound(others);
+        foreach (var node in others)
+        {
+            transport.SendDirectly(node, new PeerFrame { Ping = IdOf(now), Links = report });
+            if (links.HasChosenRelay(node))
+                transport.Send(node, new PeerFrame { Ping = IdOf(now) & ~Direct, Links = report });
+        }
         return now + Interval;
     }
 
     public void Received(NodeId from, PeerFrame frame)
     {
-        if (frame.Ping != 0) transport.Send(from, new PeerFrame { PingAnswer = frame.Ping });
+        if (frame.Ping != 0) Answer(from, frame);
         if (frame.PingAnswer == 0) return;
+        if ((frame.PingAnswer & Direct) != 0) links.Answered(from);
         var now = time.Now;
         lock (_lock)
         {
-            if (_pingedAt is not { } sent || frame.PingAnswer != IdOf(sent) || now - sent > Interval) return;
+            if (_pingedAt is not { } sent || (frame.PingAnswer | Direct) != IdOf(sent) || now - sent > Interval) return;
             if (!_peers.TryGetValue(from, out var samples) || samples.Misses == 0) return;
             samples.Misses = 0;
             if (samples.Times.Count == SamplesMax) samples.Times.Dequeue();
@@ -73,7 +86,17 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
         }
     }
 
-    private static ulong IdOf(MonotonicTime sent) => (ulong)sent.Nanoseconds | 1;
+    private static ulong IdOf(MonotonicTime sent) => (ulong)sent.Nanoseconds | Direct;
+
+    private void Answer(NodeId from, PeerFrame ping)
+    {
+        var (answer, isDirect) = (new PeerFrame { PingAnswer = ping.Ping }, (ping.Ping & Direct) != 0);
+        // An earlier release sends no second ping, so it needs the answer on the path that works.
+        if (isDirect && ping.Links is not null) transport.SendDirectly(from, answer);
+        else transport.Send(from, answer);
+        if (isDirect) links.Heard(from);
+        if (ping.Links is { } report) links.Reported(from, report);
+    }
 
     private void Publish()
     {

@@ -4,8 +4,8 @@ using KvStore.Node.Peer;
 namespace KvStore.Server.Identity;
 
 /// <summary>
-/// The progress that another node has announced on one connection during one run, which lasts from one start of that
-/// node to the next. Only the thread of that connection updates it; any thread may read it.
+/// The progress that another node has announced during one run, which lasts from one start of that node to the next.
+/// If the threads of two connections update it at once, it may keep the older value, which is still true.
 /// </summary>
 internal sealed class PeerProgressAnnouncement(ByteString incarnation, ulong run, ulong process)
 {
@@ -15,6 +15,8 @@ internal sealed class PeerProgressAnnouncement(ByteString incarnation, ulong run
     public ByteString Incarnation => incarnation;
 
     public ulong Process => process;
+
+    public ulong WalBatch => Volatile.Read(ref _walBatch);
 
     public ulong LastReplica => Volatile.Read(ref _lastReplica);
 
@@ -29,7 +31,6 @@ internal sealed class PeerProgressAnnouncement(ByteString incarnation, ulong run
 
     public RunProgress ToProgress() => new()
     {
-        Incarnation = incarnation, Run = run, ProcessId = process, WalBatch = Volatile.Read(ref _walBatch),
-        LastReplicaId = LastReplica,
+        Incarnation = incarnation, Run = run, ProcessId = process, WalBatch = WalBatch, LastReplicaId = LastReplica,
     };
 }

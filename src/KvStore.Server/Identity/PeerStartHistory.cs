@@ -52,6 +52,13 @@ internal sealed class PeerStartHistory : IDisposable
         var (node, run) =
             (new NodeId(hello.NodeId), new PeerProgressAnnouncement(hello.Incarnation, hello.Run, hello.ProcessId));
         run.Advance(first.WalBatch, first.LastReplicaId);
+        // A tunnel and the direct connection share one record, because either may outlive the other.
+        if (_seen.TryGetValue(node, out var shared) && shared.Process == run.Process
+            && shared.Incarnation == run.Incarnation && shared.WalBatch <= first.WalBatch)
+        {
+            shared.Advance(first.WalBatch, first.LastReplicaId);
+            return shared;
+        }
         // Keep the highest replica id seen so far, because a process on a rolled-back directory does not know all
         // replicas that its predecessor had.
         if (_seen.TryGetValue(node, out var previous) && previous.Incarnation == run.Incarnation)

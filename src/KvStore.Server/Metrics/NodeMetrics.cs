@@ -168,6 +168,9 @@ internal sealed class NodeMetrics : IDisposable
         PerPeer("kvstore_peer_dropped_frames_total", traffic => traffic.DroppedFrames,
             "Messages to another node that were dropped for lack of a working connection, by node. Investigate if it "
             + "increases steadily.");
+        Counters("kvstore_peer_relayed_bytes_total", () => [new(transport.Tunnels.CarriedBytes)],
+            "Bytes that this node has relayed between two other nodes. Investigate if it increases, which means that "
+            + "their direct link has failed.");
 
         void PerPeer(string name, Func<PeerTraffic, long> value, string description) => Counters(name,
             () => transport.Traffic.Select(peer => Of(value(peer.Traffic), ("node", peer.Node.Value))), description);

@@ -11,6 +11,7 @@ using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 using KvStore.Server.Tls;
+using KvStore.Server.Transport;
 
 namespace KvStore.Server.Routes;
 
@@ -31,7 +32,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// </summary>
     private const int ResponseBytesMax = 1 << 30;
 
-    private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
+    private readonly ConcurrentDictionary<Way, GrpcChannel> _channels = [];
     /// <summary>The node of each key that a channel has been presented with.</summary>
     private readonly ConcurrentDictionary<string, NodeId> _presentedKeys = [];
     /// <summary>They are separate, so that reads which any replica may serve do not follow the leader.</summary>
@@ -50,8 +51,11 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     public ForwardedCallCounts Counts { get; } = new();
 
-    /// <summary>Replaces the gRPC channels to other nodes in a simulation.</summary>
-    public Func<NodeId, ChannelBase>? Channels { get; init; }
+    /// <summary>Connects to the nodes whose traffic is relayed. Without it, calls always go directly.</summary>
+    public Tunnels? Tunnels { get; init; }
+
+    /// <summary>Replaces the gRPC channels in a simulation. It receives the node, and its relay or none.</summary>
+    public Func<NodeId, NodeId, ChannelBase>? Channels { get; init; }
 
     /// <param name="find">Resolves the target from the newest cluster map. It is called for each attempt.</param>
     /// <param name="groupOf">Returns the group that must serve the target.</param>
@@ -172,10 +176,10 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         if (node.Map?.Find(id) is not { } descriptor
             || ClientAddresses.Find(node, descriptor, authority: null) is not { Length: > 0 } address)
             return null;
-        var channel = Channels?.Invoke(id) ?? _channels.GetOrAdd((id, address, tls is not null && takesTls(id)),
-            static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this);
-        return new Peer(id, channel, node.Forwarder, node.Forwarder.DetectLossOf(id, asLeaderOf), Timers, Counts,
-            RequestBytesMax);
+        var (isLost, relay) = (node.Forwarder.DetectLossOf(id, asLeaderOf), node.Links.RelayOf(id));
+        var channel = Channels?.Invoke(id, relay) ?? _channels.GetOrAdd(
+            new Way(id, address, tls is not null && takesTls(id), relay), static (way, own) => own.Open(way), this);
+        return new Peer(id, channel, node.Forwarder, isLost, Timers, Counts, RequestBytesMax);
     }
 
     /// <summary>
@@ -194,11 +198,15 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         && (RefusalProof.ProvesNotApplied((Protocol.V1.ErrorCode)error.Code, (Protocol.V1.ErrorReason)error.Reason)
             || error is { OutcomeUnknown: true, Code: NodeErrorCode.Internal or NodeErrorCode.FailedPrecondition });
 
-    private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
-        NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
-            hasTls ? tls!.ClientTo(id, presented: key => _presentedKeys[key] = id) : null, new ForwardedResponses(),
-            () => _clusterId, source: Source,
-            streamWindow: new ConnectionMemory(node.MemoryPlan.LimitBytes).ForwardedWindowBytes);
+    private GrpcChannel Open(Way way) =>
+        NodeChannel.Open($"{(way.HasTls ? "https" : "http")}://{way.Address}", ResponseBytesMax,
+            way.HasTls ? tls!.ClientTo(way.Node, presented: key => _presentedKeys[key] = way.Node) : null,
+            new ForwardedResponses(), () => _clusterId, source: Source,
+            streamWindow: new ConnectionMemory(node.MemoryPlan.LimitBytes).ForwardedWindowBytes,
+            tunnel: way.Relay == NodeId.None || Tunnels is not { } tunnels ? null
+                : cancellationToken => tunnels.ConnectToClientPortAsync(way.Node, way.Relay, cancellationToken));
+
+    private readonly record struct Way(NodeId Node, string Address, bool HasTls, NodeId Relay);
 }
 
 /// <summary>How a request is routed. By default, it is forwarded once, to the leader.</summary>

@@ -55,6 +55,7 @@ internal sealed class ApiStage : IAsyncDisposable
             var router = _opened.Add(new Router(node, time, ports.Tls, transport.TakesTls)
             {
                 Source = ports.Relay?.Source, RequestBytesMax = RequestLimits.MessageBytesMax(options),
+                Tunnels = transport.Tunnels,
             });
             _metrics.DescribeForwarding(router.Counts);
             if (ports.Tls is { } tls) tls.Revoked.Changed += router.CloseRevokedChannels;

@@ -6,6 +6,7 @@ using KvStore.Server.Hosting;
 using KvStore.Server.Identity;
 using KvStore.Server.Membership;
 using KvStore.Server.Regions;
+using KvStore.Server.Routes;
 using KvStore.Server.Tls;
 using KvStore.Server.Transport;
 using KvStore.StateMachine.Placement;
@@ -155,6 +156,8 @@ internal sealed class PortsStage : IAsyncDisposable
             SilenceMax = TimeSpan.FromMilliseconds(Math.Max(2000, 2 * _options.ElectionTimeoutMaxMilliseconds)),
             ClusterVersion = () => node()?.Map?.ClusterVersion ?? ClusterVersions.First,
             WasRemoved = peer => node()?.Map?.WasRemoved(peer) == true,
+            ClientAddressOf = peer => node() is { } own && own.Map?.Find(peer) is { } other
+                ? ClientAddresses.Find(own, other, authority: null) : null,
             CompressesFor = peer =>
                 _compressesBetweenRegions && node() is { Map: { } map } self
                 && map.Find(self.Id) is { Region.Length: > 0 } from && map.Find(peer) is { Region.Length: > 0 } to

@@ -1,9 +1,6 @@
-using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using KvStore.Node.Peer;
-using KvStore.Protocol;
 using KvStore.Protocol.Platform;
 using KvStore.Raft;
 using KvStore.Server.Platform;
@@ -44,7 +41,7 @@ internal sealed class PeerLink
     private PeerTls? _tls;
     // Guarded by _lock. The socket of the latest connection attempt, which Stop closes to interrupt a slow handshake.
     private Socket? _dialled;
-    private volatile Addresses _addresses;
+    private volatile PeerAddresses _addresses;
     private volatile TlsSupport _otherTls;
     // Used only by the link's thread. Set if optional TLS failed, so that the next connection uses plain text.
     private bool _avoidsTls;
@@ -53,25 +50,57 @@ internal sealed class PeerLink
     // Used only by the link's thread. Whether that process accepts compressed frames.
     private bool _acceptsZstd;
     private volatile bool _stopping;
+    // Written under _lock. The link that replaces this one while it is cut, and the previous such link.
+    private volatile PeerLink? _tunnel, _retiredTunnel;
+    // Whether the link ends as soon as it has sent its queued frames.
+    private volatile bool _isRetired;
 
     public PeerLink(NodeId node, IReadOnlyList<string> addresses, TcpTransport transport, ILogger logger)
+        : this(node, addresses, transport, logger, new PeerTraffic(), NodeId.None)
     {
-        _node = node;
-        _addresses = new Addresses(addresses);
-        _transport = transport;
-        _logger = logger;
+    }
+
+    private PeerLink(NodeId node, IReadOnlyList<string> addresses, TcpTransport transport, ILogger logger,
+        PeerTraffic traffic, NodeId relay)
+    {
+        (_node, _addresses, _transport, _logger) = (node, new PeerAddresses(addresses), transport, logger);
+        (Traffic, Relay) = (traffic, relay);
         _thread = new Thread(Run) { IsBackground = true, Name = $"peer {node}" };
         _thread.Start();
     }
 
-    public PeerTraffic Traffic { get; } = new();
+    public PeerTraffic Traffic { get; }
+
+    public PeerAddresses Addresses => _addresses;
+
+    /// <summary>The node through which this link connects, or none if it is the direct link.</summary>
+    public NodeId Relay { get; }
+
+    /// <summary>The link through a relay while there is one and it is connected, and otherwise this link.</summary>
+    public PeerLink InUse => _tunnel is { IsConnected: true } tunnel ? tunnel : this;
 
     public bool IsConnected => Volatile.Read(ref _socket) is not null;
 
     /// <summary>Sets the node's possible addresses, with the most likely one first.</summary>
     public void SetAddresses(IReadOnlyList<string> addresses)
     {
-        if (!_addresses.List.SequenceEqual(addresses)) _addresses = new Addresses(addresses);
+        if (!_addresses.List.SequenceEqual(addresses)) _addresses = new PeerAddresses(addresses);
+    }
+
+    /// <summary>Opens a second link through the relay, or closes it. This link keeps trying to connect.</summary>
+    public void RelayThrough(NodeId relay)
+    {
+        lock (_lock)
+        {
+            if (_stopping) return;
+            var former = _tunnel;
+            _tunnel = relay == NodeId.None ? null
+                : new PeerLink(_node, _addresses.List, _transport, _logger, Traffic, relay);
+            if (former is null) return;
+            _retiredTunnel?.Stop();
+            (_retiredTunnel, former._isRetired) = (former, true);
+            former._gate.Set();
+        }
     }
 
     /// <summary>Whether the other node announced TLS support in the latest handshake.</summary>
@@ -119,7 +148,7 @@ internal sealed class PeerLink
         }
 
         Traffic.CountDropped();
-        _transport.ReportUnreachable(_node);
+        ReportLoss();
     }
 
     public void Stop()
@@ -132,9 +161,22 @@ internal sealed class PeerLink
 
         Disconnect();
         _gate.Set();
+        _tunnel?.Stop();
+        _retiredTunnel?.Stop();
     }
 
-    public void Join() => _thread.Join();
+    public void Join()
+    {
+        _thread.Join();
+        _tunnel?.Join();
+        _retiredTunnel?.Join();
+    }
+
+    // While a tunnel carries the traffic, the direct link loses only pings.
+    private void ReportLoss()
+    {
+        if (InUse == this) _transport.ReportUnreachable(_node);
+    }
 
     private ArraySegment<byte>? Encode(PeerFrame frame)
     {
@@ -213,7 +255,7 @@ internal sealed class PeerLink
 
     private void Run()
     {
-        while (!_stopping)
+        while (!_stopping && !_isRetired)
         {
             var (socket, tls) = Dial();
             if (socket is null)
@@ -224,11 +266,13 @@ internal sealed class PeerLink
 
             using var compressor = _acceptsZstd ? new FrameCompressor() : null;
             lock (_lock) (_socket, _tls, _compressor) = (socket, tls, compressor);
+            // The direct link may not have noticed that it has lost frames.
+            if (Relay != NodeId.None && !_isRetired) ReportLoss();
             Pump(socket, tls is not null, compressor);
             Disconnect();
             socket.Dispose();
-            if (_stopping) return;
-            _transport.ReportUnreachable(_node);
+            if (_stopping || _isRetired) return;
+            ReportLoss();
             PeerLogMessages.LinkDown(_logger, _node.Value);
         }
     }
@@ -262,6 +306,7 @@ internal sealed class PeerLink
                 if (hasBacklog) continue;
                 if (empty)
                 {
+                    if (_isRetired) return;
                     _gate.Wait(_transport.IdleCheck);
                     // After its Hello, the peer sends nothing except a TLS alert, so a readable socket means that the
                     // connection has closed.
@@ -328,27 +373,19 @@ internal sealed class PeerLink
     {
         Socket? socket = null;
         var addresses = _addresses;
-        var address = addresses.Current;
+        var address = Relay == NodeId.None ? addresses.Current : $"{addresses.Current} through node {Relay}";
         PeerTls? secure = null;
         try
         {
-            var endPoints = addresses.Find(_transport.Resolve);
-            // The timeout expires before TCP would retransmit, so a new attempt notices a repaired network sooner.
-            socket = StaggeredDialer.Connect(endPoints, _transport.ConnectTimeout, (each, target) =>
-            {
-                // The buffer sizes stay unset, so that the kernel fits them to the link.
-                each.NoDelay = true;
-                TcpLivenessTimeout.Set(each, _transport.SilenceMax);
-                SimulatedRegions.Bind(each, target, _transport.Source);
-            });
+            socket = Relay == NodeId.None ? PeerSockets.Connect(addresses, _transport)
+                : _transport.Tunnels.ConnectToRelay(Relay);
             lock (_lock)
             {
                 if (_stopping) throw new ObjectDisposedException(nameof(PeerLink));
                 _dialled = socket;
             }
 
-            socket.SendTimeout = socket.ReceiveTimeout = (int)_transport.GreetingTimeout.TotalMilliseconds;
-            socket.Blocking = true;
+            if (Relay != NodeId.None) _transport.Tunnels.Request(socket, Relay, new() { NodeId = _node.Value });
             if (tls is not null) secure = PeerTls.Call(socket, tls, _node);
             Greet(socket, secure);
             socket.Blocking = false;
@@ -368,10 +405,9 @@ internal sealed class PeerLink
 
     private void Greet(Socket socket, PeerTls? tls)
     {
-        TcpTransport.SendHello(socket, tls, _transport.HelloTo(_node));
-        if (!new FrameReader(socket, tls?.Stream).TryRead(out var body))
-            throw new IOException("the peer closed the connection during the handshake");
-        var answer = Hello.Parser.ParseFrom(body);
+        var hello = _transport.HelloTo(_node);
+        hello.RelayedBy = Relay.Value;
+        var answer = PeerSockets.Greet(socket, tls, hello);
         _otherTls = answer.Tls;
         if (tls is null && answer.Tls == TlsSupport.Needed)
         {
@@ -398,33 +434,6 @@ internal sealed class PeerLink
             while (_queue.TryDequeue(out var frame)) BufferPool.Return(frame.Array!);
             CountQueued(-_queuedBytes);
             _sentOfFirst = 0;
-        }
-    }
-
-    /// <summary>
-    /// The node's addresses, which are tried in round-robin order. Only the link's thread advances the position.
-    /// </summary>
-    private sealed class Addresses(IReadOnlyList<string> list)
-    {
-        private int _failures;
-
-        public IReadOnlyList<string> List => list;
-        public string Current => list[_failures % list.Count];
-        public void Failed() => _failures++;
-
-        /// <summary>
-        /// Resolves the current address to all its endpoints, starting with a different one after each failure.
-        /// </summary>
-        /// <exception cref="SocketException">The host name cannot be resolved.</exception>
-        public IPEndPoint[] Find(Func<string, IPAddress[]> resolve)
-        {
-            if (IPEndPoint.TryParse(Current, out var known)) return [known];
-            var colon = Current.LastIndexOf(':');
-            var (host, port) = (Current[..colon], int.Parse(Current.AsSpan(colon + 1), CultureInfo.InvariantCulture));
-            if (host == "localhost") return [new IPEndPoint(IPAddress.Loopback, port)];
-            var found = StaggeredDialer.EndPointsOf(resolve(host), port);
-            var first = _failures / list.Count % found.Length;
-            return [.. found[first..], .. found[..first]];
         }
     }
 }

@@ -10,7 +10,6 @@ using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
-using KvStore.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Transport;
@@ -98,6 +97,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>Whether data for a node should be compressed. It is called for each frame that carries data.</summary>
     internal Func<NodeId, bool> CompressesFor { get; init; } = static _ => false;
 
+    /// <summary>Returns the address of a node's client port, or null if it is unknown.</summary>
+    internal Func<NodeId, string?> ClientAddressOf { get; init; } = static _ => null;
+
     /// <summary>The TLS configuration, or null if all connections use plain text.</summary>
     internal NodeTls? Tls { get; init; }
 
@@ -113,6 +115,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     internal PeerProcesses Processes { get; } = new();
 
     internal PeerQueueBudget Queues { get; } = new();
+
+    internal Tunnels Tunnels => LazyInitializer.EnsureInitialized(ref field, () => new Tunnels(this));
 
     public long QueuedBytes => Queues.Bytes;
 
@@ -160,9 +164,15 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
 
     public void Receive(IFrameReceiver receiver) => _receiver = receiver;
 
-    public bool IsConnected(NodeId node) => LinkTo(node) is { IsConnected: true };
+    public bool IsConnected(NodeId node) => LinkTo(node) is { InUse.IsConnected: true };
 
-    public void Send(NodeId to, PeerFrame frame) => LinkTo(to)?.Send(frame);
+    public void Send(NodeId to, PeerFrame frame) => LinkTo(to)?.InUse.Send(frame);
+
+    public void SendDirectly(NodeId to, PeerFrame frame) => LinkTo(to)?.Send(frame);
+
+    public void Relay(NodeId to, NodeId relay) => LinkTo(to)?.RelayThrough(relay);
+
+    public NodeId RelayOf(NodeId node) => LinkTo(node)?.InUse.Relay ?? NodeId.None;
 
     public void SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers)
     {
@@ -216,7 +226,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     };
 
     /// <summary>Whether a node accepts TLS connections. The answer applies to all of its ports.</summary>
-    internal bool TakesTls(NodeId node) => Tls is not null && (Tls.Required || LinkTo(node)?.TakesTls == true);
+    internal bool TakesTls(NodeId node) => Tls is not null && (Tls.Required || LinkTo(node)?.InUse.TakesTls == true);
 
     /// <summary>
     /// Returns the reason for refusing a Hello, or null if it is accepted. If <paramref name="expected"/> is
@@ -350,13 +360,20 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             if (!TryGreet(socket, frames, out var body)) return;
             if (tls is null && Tls is { Required: true })
             {
-                SendHello(socket, null, new Hello { Tls = TlsSupport.Needed });
+                PeerSockets.SendHello(socket, null, new Hello { Tls = TlsSupport.Needed });
                 throw new IOException("the peer connected without TLS, but this node requires it");
             }
 
             var hello = Hello.Parser.ParseFrom(body);
             var refusal = tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None);
             refusal ??= Copies?.FindDivergence(hello);
+            if (refusal is null && hello.Tunnel is not null)
+            {
+                lock (_lock) _unidentified.Remove(socket);
+                Tunnels.Carry(hello, socket, tls);
+                return;
+            }
+
             // If the connecting process runs on an outdated copy of a data directory, give the original node time to
             // connect. After this node has restarted, a clone could otherwise displace the original by connecting
             // first.
@@ -373,7 +390,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 // A node of an earlier release ignores the refusal text, and only checks the reply's format version.
                 // Send the cluster version in that field, so that the old node logs a version mismatch.
                 if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
-                if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate) SendHello(socket, tls, other);
+                if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate)
+                    PeerSockets.SendHello(socket, tls, other);
                 return;
             }
 
@@ -384,11 +402,11 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             lock (_lock)
             {
                 _unidentified.Remove(socket);
-                _callers[from] = (socket, hello.PeerAddress);
+                if (hello.RelayedBy == 0) _callers[from] = (socket, hello.PeerAddress);
                 UpdateLinks();
             }
 
-            SendHello(socket, tls, HelloTo(from));
+            PeerSockets.SendHello(socket, tls, HelloTo(from));
             socket.ReceiveTimeout = 0;
             LinkTo(from)?.RedialNow();
             var isDowngraded = tls is null && Tls is not null;
@@ -445,14 +463,6 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         }
     }
 
-    internal static void SendHello(Socket socket, PeerTls? tls, Hello hello)
-    {
-        var frame = PeerFraming.Encode(hello);
-        if (tls is null) socket.Send(frame);
-        else tls.Stream.Write(frame);
-        BufferPool.Return(frame.Array!);
-    }
-
     /// <summary>
     /// Reads the first frame. Returns false if the caller has disconnected, or has sent HTTP and was told the correct
     /// port.
@@ -476,5 +486,5 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         }
     }
 
-    private PeerLink? LinkTo(NodeId node) => _published.GetValueOrDefault(node);
+    internal PeerLink? LinkTo(NodeId node) => _published.GetValueOrDefault(node);
 }

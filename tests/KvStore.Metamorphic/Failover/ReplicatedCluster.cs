@@ -45,8 +45,8 @@ internal sealed class ReplicatedCluster : IDisposable
     {
         node.Start();
         _servers[node.Id] = new NodeServer(node.Node, node.Life, new VirtualTime(World, node.Life),
-            peer => new MemoryChannel(
-                () => World.Network.IsCut(node.Id, peer) ? null : _servers.GetValueOrDefault(peer)));
+            (peer, relay) => new MemoryChannel(() => World.Network.IsCut(node.Id, relay == NodeId.None ? peer : relay)
+                ? null : _servers.GetValueOrDefault(peer)));
         _forwarded.Add(_servers[node.Id].Forwarded);
     }
 

@@ -28,8 +28,9 @@ internal sealed class NodeServer : IApiTransport, IDisposable
     private readonly NodeAccess _access;
     private readonly ClientApi _api;
 
-    /// <param name="channels">Returns the channel on which calls are forwarded to another node.</param>
-    public NodeServer(KvNode node, ITimeSource clock, TimeProvider time, Func<NodeId, ChannelBase>? channels = null)
+    /// <param name="channels">Returns the channel on which calls are forwarded to a node through a relay.</param>
+    public NodeServer(KvNode node, ITimeSource clock, TimeProvider time,
+        Func<NodeId, NodeId, ChannelBase>? channels = null)
     {
         var (options, ranges) = (new KvStoreServerOptions(), new RangeResolver(node));
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time, Channels = channels };

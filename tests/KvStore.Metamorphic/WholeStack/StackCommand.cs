@@ -1,6 +1,7 @@
 using System.CommandLine;
 using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack.Procedures;
+using KvStore.Simulation.Faults;
 using KvStore.Simulation.Planting;
 
 namespace KvStore.Metamorphic.WholeStack;
@@ -19,6 +20,8 @@ internal static class StackCommand
     private static readonly Option<string?>
         ProcedureOption = Command.Line.Choice<string?>("--procedure", null, [.. ProcedureList.Names],
             "Skips the seeds of other procedures"),
+        LastingOption = Command.Line.Choice<string?>("--lasting", null, [.. FaultList.Nameable.Select(f => f.Name)],
+            "Replaces the lasting fault that the seed would choose"),
         PlantOption = Command.Line.Text("--plant", "Enables a planted bug"),
         PlantsOption = Command.Line.Text("--plants", "Requires that the gate's seeds find these planted bugs, or all");
     private static readonly Option<bool>
@@ -42,11 +45,13 @@ internal static class StackCommand
     private static Task<bool> RunSeedsAsync(ParseResult parsed, IEnumerable<ulong> seeds)
     {
         var (plant, simulated) = (parsed.GetValue(PlantOption), TimeSpan.Zero);
+        var lasting = parsed.GetValue(LastingOption);
         if (plant is not null) StackPlants.Activate(PlantCommand.Parse(plant));
         return SeedsCommand.RunSeedsAsync(seeds,
-            seed => $"stack --seed {seed} --trace{(plant is null ? "" : $" --plant {plant}")}", async seed =>
+            seed => $"stack --seed {seed} --trace{(plant is null ? "" : $" --plant {plant}")}"
+                + (lasting is null ? "" : $" --lasting {lasting}"), async seed =>
             {
-                var run = new StackRun(seed, parsed.GetValue(TraceOption) ? Console.Out : null);
+                var run = new StackRun(seed, parsed.GetValue(TraceOption) ? Console.Out : null, lasting);
                 var violation = await run.RunAsync();
                 simulated += run.Simulated;
                 Console.WriteLine($"seed {seed}: {run}");

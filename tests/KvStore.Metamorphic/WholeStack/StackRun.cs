@@ -23,13 +23,16 @@ internal sealed class StackRun
     private string _phase = "the start";
     private bool _isOver;
 
-    public StackRun(ulong seed, TextWriter? trace)
+    public StackRun(ulong seed, TextWriter? trace, string? lastingFault = null)
     {
         (_procedureName, var create, var hasSpareNodes) = ProcedureList.Of(seed);
         var world = _world = new StackWorld(seed, new SimulationOptions
         {
             Trace = trace, Upgrades = _procedureName == "upgrade", HasSpareNodes = hasSpareNodes,
-        });
+        })
+        {
+            LastingFault = lastingFault,
+        };
         _procedure = create(world);
         List<Workload> all =
         [

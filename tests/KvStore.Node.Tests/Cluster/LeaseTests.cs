@@ -238,6 +238,7 @@ public class LeaseTests
         var lease = Grant(cluster, TimeSpan.FromSeconds(expires ? 2 : 60));
         Put(cluster, Owner, lease);
         Put(cluster, Other, lease);
+        cluster.Network.Relays = false;
         cluster.Network.Isolate(owner.Id, [user.Id]);
         var revoke = new GroupCommand { RevokeLease = new RevokeLease { Lease = lease.Value } };
         if (expires) cluster.RunFor(TimeSpan.FromSeconds(5));

@@ -36,6 +36,7 @@ internal sealed class End : IFrameReceiver, IDisposable
             RedialPause = Never, IdleCheck = Never, ConnectTimeout = Never, GreetingTimeout = Never,
             SilenceMax = SilenceMax, ClusterVersion = clusterVersion ?? (() => 1), Tls = tls, Plain = Plain,
             CompressesFor = _ => compresses, WasRemoved = peer => peer == Removed,
+            ClientAddressOf = _ => ClientAddress,
             Resolve = resolve ?? (host => throw new InvalidOperationException($"{host} was looked up")),
             Limit = new ConnectionLimit("PeerAddress", connectionsMax, new BootTimeSource(), NullLogger.Instance),
         };
@@ -56,6 +57,9 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     /// <summary>The node that this transport treats as removed from the cluster.</summary>
     public NodeId Removed { get; init; }
+
+    /// <summary>The client address that this transport knows for every other node.</summary>
+    public string? ClientAddress { get; init; }
 
     /// <summary>Changes each handshake that this node sends.</summary>
     public Action<Hello>? AdjustHello { get; init; }

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>
-/// Cuts the link between two nodes that lead data groups. Both leaders keep their quorums, so calls between their
-/// groups fail and no election ends the outage.
+/// Cuts the link between two nodes that lead data groups, and lets no node relay, as during an upgrade from 0.7.0.
+/// Both leaders keep their quorums, so calls between their groups fail and no election ends the outage.
 /// </summary>
 internal sealed class CutBetweenLeaders : IFault
 {
@@ -24,6 +24,11 @@ internal sealed class CutBetweenLeaders : IFault
         leaders.Remove(one);
         var cuts = new Cuts(scene.Cluster.Network);
         cuts.Both(one, scene.Random.Pick(leaders));
-        return cuts.Mend;
+        scene.Cluster.Network.Relays = false;
+        return () =>
+        {
+            cuts.Mend();
+            scene.Cluster.Network.Relays = true;
+        };
     }
 }

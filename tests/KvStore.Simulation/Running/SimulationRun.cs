@@ -191,6 +191,7 @@ internal sealed class SimulationRun : IDisposable
         if (Findings.First is null)
             foreach (var workload in _workloads) workload.Finish();
         if (Cluster.Compression is { } counts) Count("compressed log files recovered", counts.RecoveredFiles);
+        if (Cluster.Network.FramesRelayed > 0) Count("frames relayed", Cluster.Network.FramesRelayed);
         var coordinators = Cluster.Nodes.SelectMany(node => node.TransactionCounts);
         foreach (var protocol in Enum.GetValues<CommitProtocol>())
             if (coordinators.Sum(each => each.CompletedWith(protocol)) is > 0 and var completed)

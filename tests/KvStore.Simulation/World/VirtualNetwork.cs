@@ -6,7 +6,8 @@ namespace KvStore.Simulation.World;
 
 /// <summary>
 /// Carries frames between virtual nodes with random delays. A link keeps its frames in order unless a fault reorders
-/// them. Faults can also cut a link in one direction, and lose, duplicate or delay its frames.
+/// them. Faults can also cut a link in one direction, and lose, duplicate or delay its frames. A relayed frame
+/// travels over two links, and waits for the node between them.
 /// </summary>
 internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, TraceLog trace)
 {
@@ -16,6 +17,10 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     public int FramesSent { get; private set; }
     public long FramesLost { get; private set; }
+    public long FramesRelayed { get; private set; }
+
+    /// <summary>Whether nodes can open tunnels. Without them, a cut link has the effect that it has in 0.7.0.</summary>
+    public bool Relays { get; set; } = true;
 
     /// <summary>Called for each arriving frame. Returning false drops the frame.</summary>
     public Func<NodeId, NodeId, PeerFrame, bool>? Filter { get; set; }
@@ -75,16 +80,21 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         return link;
     }
 
-    private void Send(Port from, NodeId to, PeerFrame frame)
+    private void Send(Port from, NodeId to, NodeId relay, PeerFrame frame)
     {
         FramesSent++;
         Sent?.Invoke(from.Node, to, frame);
-        var link = LinkOf(from.Node, to);
         var bytes = _encoder.Encode(frame);
         Invariant.That(bytes.Span.Length <= ITransport.FrameBytesMax, "a node sends only frames that fit");
         trace.Sent(from.Node, to, bytes.Hash);
+        Transmit(new Hop(from, to, from.Node, relay == NodeId.None ? to : relay), bytes);
+    }
+
+    private void Transmit(Hop hop, EncodedFrame bytes)
+    {
+        var link = LinkOf(hop.From, hop.To);
         var arrival = clock.Now + TimeSpan.FromMicroseconds(50 + random.Next(1000)) + link.Slowness;
-        if (Regions is { } regions) arrival += TravelTime(regions, from.Node, to, link, bytes.Span.Length);
+        if (Regions is { } regions) arrival += TravelTime(regions, hop.From, hop.To, link, bytes.Span.Length);
         if (Weather != NetworkWeather.Fine)
         {
             arrival += TimeSpan.FromMicroseconds(random.Next(Weather.DelayMicrosecondsMax + 1));
@@ -96,20 +106,20 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
             }
             if (random.ChanceIn(Weather.LateOfThousand))
             {
-                Deliver(from, to, link, bytes, arrival + random.Between(TimeSpan.Zero, NetworkWeather.LateMax));
+                Deliver(hop, link, bytes, arrival + random.Between(TimeSpan.Zero, NetworkWeather.LateMax));
                 return;
             }
             if (random.ChanceIn(Weather.RepeatedOfThousand))
-                Deliver(from, to, link, bytes.Copy(), arrival + TimeSpan.FromMicroseconds(random.Next(200_000)));
+                Deliver(hop, link, bytes.Copy(), arrival + TimeSpan.FromMicroseconds(random.Next(200_000)));
             if (random.ChanceIn(Weather.ReorderedOfThousand))
             {
-                Deliver(from, to, link, bytes, arrival + TimeSpan.FromMicroseconds(random.Next(50_000)));
+                Deliver(hop, link, bytes, arrival + TimeSpan.FromMicroseconds(random.Next(50_000)));
                 return;
             }
         }
         if (arrival < link.LastArrival) arrival = link.LastArrival;
         link.LastArrival = arrival;
-        Deliver(from, to, link, bytes, arrival);
+        Deliver(hop, link, bytes, arrival);
     }
 
     /// <summary>
@@ -124,24 +134,48 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         return link.BusyUntil - clock.Now + regions.OneWay(source, target, random);
     }
 
-    private void Deliver(Port from, NodeId to, Link link, EncodedFrame bytes, MonotonicTime arrival) =>
-        clock.At(arrival, () => Arrive(from, to, link, bytes));
+    private void Deliver(Hop hop, Link link, EncodedFrame bytes, MonotonicTime arrival) =>
+        clock.At(arrival, () => Arrive(hop, link, bytes));
 
-    private void Arrive(Port from, NodeId to, Link link, in EncodedFrame bytes)
+    private void Arrive(Hop hop, Link link, in EncodedFrame bytes)
     {
-        if (link.Cuts > 0 || !_ports.TryGetValue(from.Node, out var sender) || sender != from)
+        if (link.Cuts > 0 || !_ports.TryGetValue(hop.Sender.Node, out var sender) || sender != hop.Sender)
         {
             FramesLost++;
             bytes.Release();
             return;
         }
-        if (!_ports.TryGetValue(to, out var port) || port.Receiver is null) bytes.Release();
-        else if (port.Life.Node.IsFrozen) ReceiveWhenThawed(from, port, link, bytes);
-        else Receive(from, port, link, bytes);
+        if (!_ports.TryGetValue(hop.To, out var port) || port.Receiver is null) bytes.Release();
+        else if (port.Life.Node.IsFrozen) TakeWhenThawed(hop, port, bytes);
+        else Take(hop, port, bytes);
     }
 
-    private void ReceiveWhenThawed(Port from, Port port, Link link, EncodedFrame bytes) =>
-        port.Life.Node.WhenThawed(() => Receive(from, port, link, bytes));
+    private void TakeWhenThawed(Hop hop, Port port, EncodedFrame bytes) =>
+        port.Life.Node.WhenThawed(() => Take(hop, port, bytes));
+
+    private void Take(Hop hop, Port port, in EncodedFrame bytes)
+    {
+        if (hop.To == hop.Addressee) Receive(hop.Sender, port, LinkOf(hop.Sender.Node, hop.To), bytes);
+        else if (port.Life.HasEnded) bytes.Release();
+        else
+        {
+            FramesRelayed++;
+            Transmit(hop with { From = hop.To, To = hop.Addressee }, bytes);
+        }
+    }
+
+    private void ReportUnreachable(Port port, NodeId node) => clock.After(TimeSpan.Zero, () =>
+        port.Life.Node.WhenThawed(() =>
+        {
+            try
+            {
+                if (!port.Life.HasEnded) port.Receiver!.Unreachable(node);
+            }
+            catch (LifeEndedException)
+            {
+                Died(port);
+            }
+        }));
 
     private void Receive(Port from, Port port, Link link, in EncodedFrame bytes)
     {
@@ -200,6 +234,9 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         }
     }
 
+    /// <summary>One link of the way from the sender to the addressee.</summary>
+    private readonly record struct Hop(Port Sender, NodeId Addressee, NodeId From, NodeId To);
+
     private sealed class Link
     {
         /// <summary>The two processes that have completed the handshake.</summary>
@@ -212,6 +249,8 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
     private sealed class Port(VirtualNetwork network, NodeLife life) : ITransport
     {
+        private readonly Dictionary<NodeId, NodeId> _relays = [];
+
         public NodeLife Life => life;
         public NodeId Node => life.Node.Id;
         public IFrameReceiver? Receiver { get; private set; }
@@ -221,8 +260,24 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         public void Send(NodeId to, PeerFrame frame)
         {
             life.Yield(YieldPoint.Send);
-            network.Send(this, to, frame);
+            network.Send(this, to, RelayOf(to), frame);
         }
+
+        public void SendDirectly(NodeId to, PeerFrame frame)
+        {
+            life.Yield(YieldPoint.Send);
+            network.Send(this, to, NodeId.None, frame);
+        }
+
+        public void Relay(NodeId to, NodeId relay)
+        {
+            _relays[to] = relay;
+            if (RelayOf(to) != NodeId.None) network.ReportUnreachable(this, to);
+        }
+
+        public NodeId RelayOf(NodeId node) =>
+            _relays.TryGetValue(node, out var relay) && network.Relays && IsConnected(relay) && IsConnected(node)
+                ? relay : NodeId.None;
 
         public void Receive(IFrameReceiver receiver) => Receiver = receiver;
 

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Metamorphic.Stack;
 using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Methods;
@@ -9,7 +10,8 @@ namespace KvStore.Metamorphic.WholeStack.World;
 
 /// <summary>
 /// One gRPC call on the simulated network. Its messages arrive in order, after seeded delays. They wait for a frozen
-/// node and for a cut link, and the connection breaks when either process ends or a message is lost.
+/// node and for a cut link, and the connection breaks when either process ends or a message is lost. A call in a
+/// tunnel depends on both of its links, and on the relay between them.
 /// </summary>
 internal sealed class NetworkCall : IncomingRequest
 {
@@ -40,6 +42,7 @@ internal sealed class NetworkCall : IncomingRequest
         Requests = new(message => Send(_toServer, message, () => _server?.Run(() => Requests!.Deliver(message))),
             () => Requests!.End(new OperationCanceledException()));
         Responses = new(message => Reply(message, () => Responses!.Deliver(message)), Cancel);
+        if (channel.Relay is not null) SimulatedAmbient.Sometimes("a node forwards a call through a relay");
         channel.OpenCalls.Add(this);
         channel.Client.Connect(Break);
         var left = options.Deadline == DateTime.MaxValue ? null : options.Deadline - channel.Client.GetUtcNow();
@@ -159,7 +162,7 @@ internal sealed class NetworkCall : IncomingRequest
 
     private void Transmit(Queue<Action> direction, TimeSpan since)
     {
-        if (_channel.Client.Node?.Node is not { } peer || _node is null || _site!.AreConnected(peer, _node))
+        if (_channel.Client.Node?.Node is not { } peer || _node is null || IsPathOpen(peer, _node))
             while (direction.TryDequeue(out var arrive)) arrive();
         else if (_world.Now - since < SilenceMax) _world.Clock.After(Retransmission, () => Transmit(direction, since));
         else
@@ -168,6 +171,10 @@ internal sealed class NetworkCall : IncomingRequest
             Break();
         }
     }
+
+    private bool IsPathOpen(VirtualNode from, VirtualNode to) => _channel.Relay is { } relay
+        ? relay.MayRun && _site!.AreConnected(from, relay) && _site.AreConnected(relay, to)
+        : _site!.AreConnected(from, to);
 
     private TimeSpan Latency() =>
         TimeSpan.FromMicroseconds(30 + _world.Random.Next(600)) + (_site?.RareAnswers.Delay() ?? TimeSpan.Zero)

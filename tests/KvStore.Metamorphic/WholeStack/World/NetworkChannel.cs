@@ -2,6 +2,7 @@ using System.Globalization;
 using Grpc.Core;
 using KvStore.Metamorphic.Stack;
 using KvStore.Protocol;
+using KvStore.Simulation.World;
 
 namespace KvStore.Metamorphic.WholeStack.World;
 
@@ -17,6 +18,8 @@ internal sealed class NetworkChannel(StackWorld world, SimulatedProcess client, 
     public bool IsBehindProxy { get; init; }
     /// <summary>The client's region, or null if it is near all nodes. Node n lies in region n mod 3.</summary>
     public int? Region { get; init; }
+    /// <summary>The node whose tunnel carries the calls, or null if they go directly.</summary>
+    public VirtualNode? Relay { get; init; }
     public List<NetworkCall> OpenCalls { get; } = [];
     public bool IsDisposed { get; private set; }
 

@@ -24,17 +24,10 @@ internal sealed class ProgressCheck(StackWorld world, Site site)
     /// </summary>
     public static readonly TimeSpan ProxyBound = TimeSpan.FromSeconds(20);
 
-    /// <summary>The lasting faults under which the product is known to miss the bounds despite a quorum.</summary>
-    public static readonly IReadOnlyDictionary<string, string> KnownExceptions = new Dictionary<string, string>
-    {
-        ["cut-between-leaders"] = "Calls between groups and forwarded calls are not relayed around a cut link.",
-        ["bridge"] = "It cuts single links, too.",
-    };
-
     private readonly Dictionary<GroupId, TimeSpan> _leaderlessAt = [];
     private TimeSpan? _since;
 
-    /// <summary>Whether faults change too quickly for any bound to apply, or are a known exception.</summary>
+    /// <summary>Whether faults change too quickly for any bound to apply.</summary>
     public bool IsSuspended { get; set; }
 
     /// <summary>Whether the cluster is being closed, so that it owes its clients nothing any more.</summary>

@@ -32,7 +32,7 @@ internal sealed class Site
     ];
 
     private static readonly string[] LastingFaults =
-        ["pause", "pause", "pause", "kill", "isolate", "isolate", "partition", "bridge", "cut-between-leaders"];
+        ["pause", "pause", "pause", "kill", "isolate", "isolate", "partition", "bridge", "cut-link"];
 
     private readonly StackWorld _world;
     private readonly int _number;
@@ -114,7 +114,7 @@ internal sealed class Site
         nemesis.EndAll();
         RareAnswers.AreEnabled = false;
         await HealAsync();
-        if (lastingSeconds > 0) await HoldAsync(_random.Pick(LastingFaults), lastingSeconds);
+        if (lastingSeconds > 0) await HoldAsync(_world.LastingFault ?? _random.Pick(LastingFaults), lastingSeconds);
         (_calmSince, Progress.IsSuspended) = (_world.Now, false);
     }
 
@@ -156,7 +156,7 @@ internal sealed class Site
         var fault = FaultList.Nameable.First(kind => kind.Name == name);
         var end = fault.Begin(new FaultScene(Core, _random, TimeSpan.FromSeconds(seconds)));
         _world.Log(() => $"lasting fault at site {_number}: {name}; down: {Core.DescribeDown()}");
-        Progress.IsSuspended = ProgressCheck.KnownExceptions.ContainsKey(name);
+        Progress.IsSuspended = false;
         await _world.PassAsync(seconds);
         end?.Invoke();
         Progress.Restart();
@@ -177,7 +177,10 @@ internal sealed class Site
             process.Run(async () =>
             {
                 _servers[node] = (process, new NodeServer(node.Node, node.Life, process,
-                    peer => new NetworkChannel(_world, process, $"http://{AddressOf(peer)}")));
+                    (peer, relay) => new NetworkChannel(_world, process, $"http://{AddressOf(peer)}")
+                    {
+                        Relay = Cluster.Nodes.FirstOrDefault(each => each.Id == relay),
+                    }));
                 await JoinerOf(node, process).AwaitAdmissionAsync(node.Node, CancellationToken.None);
             });
         }

@@ -35,6 +35,8 @@ internal sealed class StackWorld
     }
 
     public ulong Seed { get; }
+    /// <summary>The name of the lasting fault, or null if the seed chooses it.</summary>
+    public string? LastingFault { get; init; }
     public VirtualRandom Random { get; }
     public VirtualClock Clock { get; }
     public Site Primary { get; }
