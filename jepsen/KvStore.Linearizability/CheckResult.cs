@@ -25,11 +25,7 @@ public sealed record CheckResult
     public IReadOnlyList<Anomaly> FindAnomalies()
     {
         if (Violation is not { } violation) return [];
-        var keys = violation.Keys.ToHashSet();
-        var involved =
-            History.Operations.Where(
-                o => o.Transaction is { } transaction ? transaction.Keys.Any(keys.Contains) : keys.Contains(o.Key))
-                .ToList();
+        var involved = History.On(violation.Keys).ToList();
         return involved.Exists(o => o.Transaction is not null) ? AnomalyFinder.Find(involved) : [];
     }
 
@@ -47,6 +43,10 @@ public sealed record CheckResult
 
     /// <summary>The peak memory use of the search.</summary>
     public required long PeakMemoryBytes { get; init; }
+
+    /// <summary>The verdict and the size of the history, as one line.</summary>
+    public string Summary => $"{Verdict}: {History.Operations.Count} operations ({History.CompletedCount} completed), "
+        + $"{ComponentCount} independent keys or sets of keys";
 
     /// <summary>
     /// Returns a summary line, followed by the evidence unless the verdict is <see cref="Verdict.Linearizable"/>.

@@ -22,6 +22,13 @@ public sealed class History
     /// </summary>
     public int CompletedCount => Operations.Count(o => o.Outcome is Outcome.Completed);
 
+    /// <summary>Returns the operations that use any of the keys, in input order.</summary>
+    public IEnumerable<Operation> On(IEnumerable<string> keys)
+    {
+        var wanted = keys.ToHashSet();
+        return Operations.Where(o => o.Transaction?.Keys.Any(wanted.Contains) ?? wanted.Contains(o.Key));
+    }
+
     /// <summary>Creates a history from operations in any order. The list is not copied.</summary>
     /// <exception cref="HistoryFormatException">An operation is malformed, or overlaps another operation of the same
     /// client.</exception>

@@ -119,7 +119,7 @@ public sealed record Operation
     }
 
     /// <summary>Formats only the request and the response, such as <c>get "k" = 4</c>.</summary>
-    public string Describe() => OperationText.Describe(this);
+    public string Describe() => OperationText.Whole.Describe(this);
 
     private static Operation New(int client, OperationKind kind, string key, long call, Value argument = default,
         Value expected = default) =>

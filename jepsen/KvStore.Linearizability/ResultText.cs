@@ -12,9 +12,7 @@ internal static class ResultText
 
     public static string Describe(CheckResult result)
     {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture,
-            $"{result.Verdict}: {result.History.Operations.Count} operations ({result.History.CompletedCount} completed), {result.ComponentCount} independent keys or sets of keys");
+        var text = new StringBuilder(result.Summary);
         if (result.Violation is { } violation) Describe(violation, text);
         foreach (var anomaly in result.FindAnomalies()) text.AppendLine().Append(anomaly);
         foreach (var unresolved in result.Unresolved.Take(KeysShown)) text.AppendLine().Append(Describe(unresolved));

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the types of the web console's scripts, lints them, and tests the console in headless Chromium.
+# Checks the types of the web console's scripts, lints them, and tests the console and the checker's report in Chromium.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"
@@ -10,6 +10,8 @@ done
 ./run --test-reporter=spec console.test.js
 ./run --test-reporter=spec records.test.js
 ./run --test-reporter=spec diagnosis.test.js
+build_jepsen
+./run --test-reporter=spec report.test.js
 node_modules/.bin/tsc
 cd ../..
 tests/console/node_modules/.bin/oxlint --deny-warnings tests/console src/KvStore.Server/WebConsole/Assets

@@ -32,8 +32,10 @@ internal sealed record CallGap(string Workload, string Op)
     public IReadOnlyList<Fault> Faults { get; init; } = [];
 
     public override string ToString() =>
-        $"{Workload} {Op}: {(IsOpen ? "at least " : "")}{TimeText.Duration(Length)} at {TimeText.Seconds(Begin)}"
+        $"{Workload} {Op}: {DescribeLength()} at {TimeText.Seconds(Begin)}"
         + (Faults.Count > 0 ? $", during {DescribeFaults()}" : "");
+
+    public string DescribeLength() => $"{(IsOpen ? "at least " : "")}{TimeText.Duration(Length)}";
 
     /// <summary>Names the first few of the faults.</summary>
     public string DescribeFaults() => FaultText.List(Faults);

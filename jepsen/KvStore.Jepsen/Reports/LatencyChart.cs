@@ -1,121 +1,161 @@
-using System.Globalization;
-using System.Net;
-using System.Text;
 using KvStore.Jepsen.Nemeses;
 using KvStore.Jepsen.Recording;
+using KvStore.Jepsen.Reports.Page;
 using KvStore.Linearizability;
+using static System.FormattableString;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>Draws an SVG chart of operation latency and success rate over a run, with the faults shaded.</summary>
-internal static class LatencyChart
+/// <summary>
+/// Draws an SVG chart of the latency and the rate of calls over a run, with the faults shaded. Calls that fall on the
+/// same spot share a dot, which bounds the chart's size without sampling the slow calls away.
+/// </summary>
+internal sealed class LatencyChart
 {
-    private const int Left = 76, Top = 40, Width = 1100, PlotHeight = 320, StripTop = 400, StripHeight = 60,
-        Height = 500;
-    private const int PointsMax = 6_000;
-    private const int Slices = 200;
+    private const int Left = 84, Width = 1060, LegendHeight = 28, LaneHeight = 16, PlotHeight = 240, StripGap = 34;
+    private const int StripHeight = 64, AxisHeight = 26, DotSize = 3, Slices = 212, Decades = 5;
     private const double LeastMilliseconds = 0.1;
-    private const double Decades = 5;
+    private const long Second = 1_000_000_000;
 
-    private static readonly string[] Shades = ["#d62728", "#1f77b4", "#2ca02c", "#9467bd", "#ff7f0e", "#8c564b",
-        "#17becf", "#e377c2"];
+    private static readonly string[] Shades = ["#9467bd", "#17a2b8", "#8c8c30", "#e377c2", "#8c564b", "#7f7f7f"];
+    private static readonly (Outcome Outcome, string Name, string Color)[] Outcomes =
+    [
+        (Outcome.Completed, "completed", "#3b7dd8"), (Outcome.Failed, "failed", "#e03131"),
+        (Outcome.Unknown, "unknown", "#f59f00"),
+    ];
+    private static readonly int[] TickSeconds = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
 
+    private readonly Html _svg;
+    private readonly IReadOnlyList<Entry> _entries;
+    private readonly List<IGrouping<string, Fault>> _lanes;
+    private readonly long _end;
+
+    private LatencyChart(Html svg, IReadOnlyList<Entry> entries, IReadOnlyList<Fault> faults)
+    {
+        (_svg, _entries, _lanes) = (svg, entries, [.. faults.GroupBy(fault => fault.Nemesis)]);
+        _end = entries.Select(entry => entry.Return).Concat(faults.Select(fault => fault.End ?? fault.Begin))
+            .Append(Second).Max();
+    }
+
+    private int Top => LegendHeight + (_lanes.Count * LaneHeight) + 12;
+
+    private int Bottom => Top + PlotHeight + StripGap + StripHeight;
+
+    /// <summary>Returns the chart as a document of its own.</summary>
     public static string Draw(IReadOnlyList<Entry> entries, IReadOnlyList<Fault> faults)
     {
-        var end =
-            Math.Max(1_000_000_000L,
-                Math.Max(entries.Select(e => e.Return).DefaultIfEmpty().Max(),
-                    faults.Select(f => f.End ?? f.Begin).DefaultIfEmpty().Max()));
-        var svg = new StringBuilder();
-        Add(svg, $"""<svg xmlns="http://www.w3.org/2000/svg" width="{Left + Width + 20}" height="{Height}" font-family="system-ui, sans-serif" font-size="12">""");
-        Add(svg, $"""<rect width="100%" height="100%" fill="#fff"/>""");
-        DrawFaults(svg, faults, end);
-        DrawAxes(svg, end);
-        DrawPoints(svg, entries, end);
-        DrawAvailability(svg, entries, end);
-        Add(svg, $"</svg>");
-        return svg.ToString();
+        using var text = new StringWriter();
+        Write(new Html(text), entries, faults, violation: null);
+        return text.ToString();
     }
 
-    private static void DrawFaults(StringBuilder svg, IReadOnlyList<Fault> faults, long end)
+    /// <param name="violation">The time to mark as that of the violation, or null.</param>
+    public static void Write(Html svg, IReadOnlyList<Entry> entries, IReadOnlyList<Fault> faults, long? violation)
     {
-        var names = faults.Select(f => f.Nemesis).Distinct().ToList();
-        foreach (var fault in faults)
-        {
-            var (from, to) = (X(fault.Begin, end), X(fault.End ?? end, end));
-            Add(svg, $"""<rect class="fault" x="{from:F1}" y="{Top}" width="{Math.Max(1.5, to - from):F1}" height="{StripTop + StripHeight - Top}" fill="{Shade(fault.Nemesis)}" fill-opacity="0.16"><title>{WebUtility.HtmlEncode(fault.What)}, {fault.Begin / 1e9:F1} s</title></rect>""");
-        }
-
-        var x = Left;
-        foreach (var name in names)
-        {
-            Add(svg, $"""<rect x="{x}" y="12" width="14" height="14" fill="{Shade(name)}" fill-opacity="0.4"/><text x="{x + 18}" y="23">{WebUtility.HtmlEncode(name)}</text>""");
-            x += 40 + (8 * name.Length);
-        }
-
-        string Shade(string name) => Shades[names.IndexOf(name) % Shades.Length];
+        var chart = new LatencyChart(svg, entries, faults);
+        var (width, height) = (Left + Width + 24, chart.Bottom + AxisHeight);
+        svg.Write($"""
+            <svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}"
+              role="img" aria-label="Latency and rate of the calls" font-family="system-ui, sans-serif" font-size="12"
+              fill="currentColor" style="background:var(--card,#fff)">
+            """);
+        chart.DrawFaults();
+        chart.DrawAxes();
+        chart.DrawDots();
+        chart.DrawRate();
+        if (violation is { } time) chart.DrawViolation(time);
+        svg.Write($"</svg>");
     }
 
-    private static void DrawAxes(StringBuilder svg, long end)
+    private void DrawFaults()
+    {
+        foreach (var (index, lane) in _lanes.Index())
+        {
+            var (y, shade) = (LegendHeight + (index * LaneHeight), Shades[index % Shades.Length]);
+            _svg.Write($"""<text x="{Left - 8}" y="{y + 10}" text-anchor="end">{lane.Key}</text>""");
+            foreach (var fault in lane.DistinctBy(fault => (int)X(fault.Begin)))
+            {
+                var (x, width) = (X(fault.Begin), Math.Max(1.5, X(fault.End ?? _end) - X(fault.Begin)));
+                _svg.Write($"""
+                    <g class="fault" fill="{shade}"><title>{fault.What}, {TimeText.Seconds(fault.Begin)}</title>
+                    <rect x="{x:F1}" y="{y}" width="{width:F1}" height="{LaneHeight - 5}"/>
+                    <rect x="{x:F1}" y="{Top}" width="{width:F1}" height="{Bottom - Top}" fill-opacity="0.13"/></g>
+                    """);
+            }
+        }
+    }
+
+    private void DrawAxes()
     {
         for (var decade = 0; decade <= Decades; decade++)
         {
             var milliseconds = LeastMilliseconds * Math.Pow(10, decade);
-            Add(svg, $"""<line x1="{Left}" x2="{Left + Width}" y1="{Y(milliseconds):F1}" y2="{Y(milliseconds):F1}" stroke="#ddd"/><text x="{Left - 6}" y="{Y(milliseconds) + 4:F1}" text-anchor="end">{milliseconds:0.#} ms</text>""");
+            var label = milliseconds < 1000
+                ? Invariant($"{milliseconds:0.#} ms") : Invariant($"{milliseconds / 1000:0} s");
+            DrawLevel(Y(milliseconds), label);
         }
 
-        var step = Math.Max(1, (long)Math.Ceiling(end / 1e9 / 12));
-        for (var second = 0L; second * 1_000_000_000 <= end; second += step)
-            Add(svg, $"""<text x="{X(second * 1_000_000_000, end):F1}" y="{Height - 12}" text-anchor="middle">{second} s</text>""");
-        Add(svg, $"""<text x="{Left}" y="{StripTop - 8}">share of operations that succeeded (white: none ended)</text>""");
+        var step = Second * TickSeconds.FirstOrDefault(each => each * Second * 14 >= _end, (int)(_end / Second / 12));
+        for (var time = 0L; time <= _end; time += step)
+            _svg.Write($"""<text x="{X(time):F1}" y="{Bottom + 18}" text-anchor="middle">{time / Second} s</text>""");
+        _svg.Write($"""<text x="{Left + Width}" y="14" text-anchor="end">""");
+        foreach (var (_, name, color) in Outcomes) _svg.Write($"""<tspan dx="14" fill="{color}">●</tspan> {name}""");
+        _svg.Write($"</text>");
     }
 
-    private static void DrawPoints(StringBuilder svg, IReadOnlyList<Entry> entries, long end)
-    {
-        var step = Math.Max(1, entries.Count(e => e.Outcome == Outcome.Completed) / PointsMax);
-        var done = 0;
-        foreach (var entry in entries)
-        {
-            if (entry.Outcome == Outcome.Completed && done++ % step != 0) continue;
-            var color = entry.Outcome switch
-            {
-                Outcome.Completed => "#2a6fb0",
-                Outcome.Failed => "#d62728",
-                _ => "#ff9900",
-            };
-            Add(svg, $"""<circle cx="{X(entry.Call, end):F1}" cy="{Y((entry.Return - entry.Call) / 1e6):F1}" r="1.4" fill="{color}"/>""");
-        }
+    private void DrawLevel(double y, string label) => _svg.Write($"""
+        <path d="M{Left} {y:F1}h{Width}" stroke="currentColor" stroke-opacity="0.15"/>
+        <text x="{Left - 8}" y="{y + 4:F1}" text-anchor="end">{label}</text>
+        """);
 
-        Add(svg, $"""<text x="{Left + Width}" y="23" text-anchor="end"><tspan fill="#2a6fb0">● done</tspan> <tspan fill="#d62728">● failed</tspan> <tspan fill="#ff9900">● unknown</tspan></text>""");
+    private void DrawDots()
+    {
+        foreach (var (outcome, name, color) in Outcomes)
+        {
+            var dots = _entries.Where(entry => entry.Outcome == outcome)
+                .Select(entry => (X: (int)X(entry.Call), Y: (int)Y((entry.Return - entry.Call) / 1e6)))
+                .DistinctBy(dot => (dot.X / DotSize, dot.Y / DotSize)).Select(dot => Invariant($"M{dot.X} {dot.Y}h0"));
+            _svg.Write($"""
+                <path class="{name}" stroke="{color}" stroke-width="{(outcome == Outcome.Completed ? 2.6 : 4)}"
+                  stroke-linecap="round" pointer-events="none" d="{string.Concat(dots)}"/>
+                """);
+        }
     }
 
-    private static void DrawAvailability(StringBuilder svg, IReadOnlyList<Entry> entries, long end)
+    private void DrawRate()
     {
-        var (done, ended) = (new int[Slices], new int[Slices]);
-        foreach (var entry in entries)
-        {
-            var slice = (int)Math.Min(Slices - 1, entry.Return * Slices / end);
-            ended[slice]++;
-            if (entry.Outcome == Outcome.Completed) done[slice]++;
-        }
-
+        var counts = _entries.CountBy(entry => (Slice: SliceOf(entry.Return), entry.Outcome)).ToDictionary();
+        var most = counts.GroupBy(count => count.Key.Slice).Select(slice => slice.Sum(count => count.Value))
+            .DefaultIfEmpty(1).Max();
+        _svg.Write($"""<text x="{Left}" y="{Bottom - StripHeight - 6}">Calls that returned, per second</text>""");
+        DrawLevel(Bottom - StripHeight, Invariant($"{(double)most * Slices * Second / _end:N0}"));
+        DrawLevel(Bottom, "0");
         for (var slice = 0; slice < Slices; slice++)
         {
-            if (ended[slice] == 0) continue;
-            var share = (double)done[slice] / ended[slice];
-            Add(svg, $"""<rect x="{Left + ((double)Width * slice / Slices):F1}" y="{StripTop + (StripHeight * (1 - share)):F1}" width="{(double)Width / Slices:F2}" height="{StripHeight * share:F1}" fill="#2ca02c"/>""");
-            if (share < 1)
-                Add(svg, $"""<rect x="{Left + ((double)Width * slice / Slices):F1}" y="{StripTop}" width="{(double)Width / Slices:F2}" height="{StripHeight * (1 - share):F1}" fill="#d62728" fill-opacity="0.5"/>""");
+            double y = Bottom;
+            foreach (var (outcome, _, color) in Outcomes)
+            {
+                if (!counts.TryGetValue((slice, outcome), out var count)) continue;
+                var height = Math.Max(1, (double)StripHeight * count / most);
+                y -= height;
+                _svg.Write($"""
+                    <rect x="{Left + (slice * Width / Slices)}" y="{y:F1}" width="{Width / Slices}"
+                      height="{height:F1}" fill="{color}"/>
+                    """);
+            }
         }
+
+        int SliceOf(long time) => (int)Math.Min(Slices - 1, (double)time * Slices / _end);
     }
 
-    private static double X(long nanoseconds, long end) => Left + (Width * ((double)nanoseconds / end));
+    private void DrawViolation(long time) => _svg.Write($"""
+        <path d="M{X(time):F1} {Top}V{Bottom}" stroke="#e03131" stroke-width="2" stroke-dasharray="5 3"/>
+        <text x="{X(time) + (time < _end / 2 ? 6 : -6):F1}" y="{Top + 14}" fill="#e03131" font-weight="bold"
+          text-anchor="{(time < _end / 2 ? "start" : "end")}">violation</text>
+        """);
 
-    private static double Y(double milliseconds) =>
-        Top + (PlotHeight * (1
-            - (Math.Clamp(Math.Log10(Math.Max(milliseconds, LeastMilliseconds) / LeastMilliseconds), 0,
-                Decades) / Decades)));
+    private double X(long nanoseconds) => Left + (Width * ((double)nanoseconds / _end));
 
-    private static void Add(StringBuilder svg, FormattableString line) =>
-        svg.AppendLine(line.ToString(CultureInfo.InvariantCulture));
+    private double Y(double milliseconds) =>
+        Top + (PlotHeight * (1 - (Math.Clamp(Math.Log10(milliseconds / LeastMilliseconds), 0, Decades) / Decades)));
 }

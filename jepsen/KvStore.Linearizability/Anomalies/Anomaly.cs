@@ -9,10 +9,13 @@ namespace KvStore.Linearizability.Anomalies;
 /// <param name="Reasons">For each operation, why it precedes the next operation or why it is invalid.</param>
 public sealed record Anomaly(AnomalyKind Kind, IReadOnlyList<Operation> Operations, IReadOnlyList<string> Reasons)
 {
+    /// <summary>For each operation of a cycle, the edge to the next one. Other anomalies have no edges.</summary>
+    public IReadOnlyList<DependencyEdge> Edges { get; init; } = [];
+
     /// <summary>Returns the anomaly's name, followed by one line per operation.</summary>
     public override string ToString()
     {
-        var text = new StringBuilder().Append(Name(Kind));
+        var text = new StringBuilder(Name);
         for (var i = 0; i < Operations.Count;
              i++)
             text.AppendLine().Append(CultureInfo.InvariantCulture,
@@ -20,7 +23,8 @@ public sealed record Anomaly(AnomalyKind Kind, IReadOnlyList<Operation> Operatio
         return text.ToString();
     }
 
-    private static string Name(AnomalyKind kind) => kind switch
+    /// <summary>The usual name, such as <c>write skew</c>.</summary>
+    public string Name => Kind switch
     {
         AnomalyKind.DirtyWrite => "dirty write",
         AnomalyKind.DirtyRead => "dirty read",

@@ -103,5 +103,8 @@ public static class AnomalyFinder
 
     private static Anomaly Describe(AnomalyKind kind, List<Edge> circle) =>
         new(kind, [.. circle.Select(e => e.From.Operation)],
-            [.. circle.Select(e => $"{e.Reason} client {e.To.Operation.Client} at {e.To.Operation.Call}")]);
+            [.. circle.Select(e => $"{e.Reason} client {e.To.Operation.Client} at {e.To.Operation.Call}")])
+        {
+            Edges = [.. circle.Select((e, i) => e.Explain($"T{i + 1}", $"T{((i + 1) % circle.Count) + 1}"))],
+        };
 }

@@ -21,6 +21,16 @@ internal readonly record struct Edge(ReadWriteSet From, ReadWriteSet To, Depende
         _ => $"it read {Name(Key)} = {Before}, before the {After} of",
     };
 
+    public DependencyEdge Explain(string from, string to) => Kind switch
+    {
+        Dependency.WriteWrite =>
+            new(DependencyEdge.WriteWrite, Key, $"{to} wrote {Name(Key)} = {After} after {from} wrote {Before}."),
+        Dependency.WriteRead =>
+            new(DependencyEdge.WriteRead, Key, $"{to} read {Name(Key)} = {After}, which {from} wrote."),
+        _ => new(DependencyEdge.ReadWrite, Key,
+            $"{from} read {Name(Key)} = {Before} and missed {After}, which {to} wrote."),
+    };
+
     private static string Name(string key) => Value.Of(key).ToString();
 }
 

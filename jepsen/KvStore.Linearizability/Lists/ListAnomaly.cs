@@ -10,6 +10,12 @@ public sealed record ListAnomaly(ListAnomalyKind Kind, IReadOnlyList<Operation> 
     /// <summary>Whether the cycle relies on the order of the operations in real time.</summary>
     public bool UsesRealTime { get; init; }
 
+    /// <summary>For each operation of a cycle, the edge to the next one. Other anomalies have no edges.</summary>
+    public IReadOnlyList<DependencyEdge> Edges { get; init; } = [];
+
+    /// <summary>What the name means, in a few words.</summary>
+    public string Meaning => Names.Meaning;
+
     /// <summary>The usual name, such as <c>G1c</c>, <c>G-single-realtime</c> or <c>lost update</c>.</summary>
     public string Name => Names.Short + (UsesRealTime ? "-realtime" : "");
 
@@ -31,7 +37,7 @@ public sealed record ListAnomaly(ListAnomalyKind Kind, IReadOnlyList<Operation> 
     /// <summary>The name, one line for each operation, and one line for each reason.</summary>
     public override string ToString() => string.Join(Environment.NewLine,
     [
-        $"{Name}: {Names.Meaning}",
+        $"{Name}: {Meaning}",
         .. Operations.Select((operation, i) => $"  T{i + 1} = {operation}"),
         .. Reasons.Select(reason => $"  {reason}"),
     ]);

@@ -26,7 +26,15 @@ public sealed class ReportTests
                     faults));
         var shaded = chart.Descendants().Where(e => (string?)e.Attribute("class") == "fault").ToList();
         Assert.Equal(["kill <node> 1, 1.0 s", "pause node 2, 3.0 s"], shaded.Select(e => e.Value));
-        Assert.Equal(2, chart.Descendants().Count(e => e.Name.LocalName == "circle"));
+        Assert.Equal([1, 0, 1], ((string[])["completed", "failed", "unknown"]).Select(name => Dots(chart, name)));
+    }
+
+    [Fact]
+    public void The_chart_keeps_one_slow_call_among_many_fast_ones()
+    {
+        var entries = Enumerable.Repeat(Put("a", 0, 1_000_000), 20_000).ToList();
+        entries.Insert(10_001, Put("a", 0, 900_000_000));
+        Assert.Equal(2, Dots(XDocument.Parse(LatencyChart.Draw(entries, [])), "completed"));
     }
 
     [Fact]
@@ -51,15 +59,17 @@ public sealed class ReportTests
     public void A_fault_is_over_when_every_group_that_is_asked_answers_again()
     {
         var fault = new Fault("packets", "all nodes apart", 1_000_000_000) { End = 2_000_000_000 };
+        // The limit depends on whether the machine is busy.
+        var late = RecoveryTimes.Allowed + TimeSpan.FromSeconds(1.5);
         Entry[] entries =
         [
             Put("a", 1_500_000_000, 2_100_000_000),
             Put("x", 1_500_000_000, 7_000_000_000) with { Outcome = Outcome.Failed },
-            Put("x", 7_000_000_000, 8_500_000_000),
+            Put("x", 7_000_000_000, 2_000_000_000 + (long)late.TotalNanoseconds),
         ];
         var recovery = RecoveryTimes.Of([fault], entries, Groups);
-        Assert.Equal(TimeSpan.FromSeconds(6.5), recovery.Max);
-        Assert.Contains("6.5 s after the end of \"all nodes apart\"", recovery.Problem, StringComparison.Ordinal);
+        Assert.Equal(late, recovery.Max);
+        Assert.Contains(".5 s after the end of \"all nodes apart\"", recovery.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -72,6 +82,9 @@ public sealed class ReportTests
         Assert.Equal([TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(300)],
             RecoveryTimes.Of([fault, next], entries, Groups).Times.Select(t => t.Time));
     }
+
+    private static int Dots(XDocument chart, string outcome) => chart.Descendants()
+        .Single(e => (string?)e.Attribute("class") == outcome).Attribute("d")!.Value.Count(c => c == 'M');
 
     private static Entry Put(string key, long call, long end) =>
         new() { Client = 1, Key = key, Op = "put", In = "v", Call = call, Return = end, Outcome = Outcome.Completed };
