@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Client.Internal;
 using KvStore.Client.Tests.Watching;
 
@@ -25,11 +26,21 @@ public sealed class AddressRotationTests
     }
 
     [Fact]
-    public async Task A_retry_avoids_the_address_that_has_just_failed()
+    public async Task Later_calls_avoid_the_addresses_that_have_just_been_unavailable()
     {
         await using var client = new KvClient(Addresses, new KvClientOptions(), _ => new ModelCluster());
         var calls = new RetryingCalls(client);
+        var failed = new HashSet<string>();
 
-        Assert.DoesNotContain(Addresses[0], Addresses.Select(_ => calls.AddressFor(group: 0, 1, failed: Addresses[0])));
+        await calls.CallAsync("call", "call", group: 0, Patiently.Limit, (invoker, _) => failed.Count == 3
+            ? Task.FromResult(0) : throw Refuse(invoker), CancellationToken.None);
+
+        Assert.All(Addresses, _ => Assert.Equal(Addresses.Except(failed).Single(), calls.AddressFor(group: 0, 0)));
+
+        RpcException Refuse(CallInvoker invoker)
+        {
+            Assert.True(failed.Add(Addresses.Single(address => calls.InvokerTo(address) == invoker)));
+            return new(new Status(StatusCode.Unavailable, "no leader"));
+        }
     }
 }

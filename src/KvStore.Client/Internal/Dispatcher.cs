@@ -202,6 +202,8 @@ internal sealed class Dispatcher
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure.After(operation.LastFailure);
+        operation.Relay?.AttemptFailed(failure);
+        operation.Relay = null;
         if (failure.LacksSpace)
         {
             LastLackOfSpace = failure;
@@ -352,6 +354,7 @@ internal sealed class Dispatcher
         }
         operation.Route = place.Route;
         operation.Node = place.Node;
+        operation.Relay = place.Path.IsForwarded ? place.Connection.Reachability : null;
         place.Path.Sender.Enqueue(operation);
     }
 

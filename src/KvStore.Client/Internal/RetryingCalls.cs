@@ -51,13 +51,12 @@ internal sealed class RetryingCalls(KvClient client)
         var started = _time.GetTimestamp();
         var outcome = KvOutcome.NotApplied;
         Failure? failure = null;
-        string? address = null;
         await _dispatcher.Topology.ChooseSiteAsync(limit / 2, cancellationToken).ConfigureAwait(false);
         for (var attempt = 0; ; attempt++)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
-            address = AddressFor(group, attempt, failed: address);
+            var address = AddressFor(group, attempt);
             var (left, most) = (limit - _time.GetElapsedTime(started), attemptMax ?? AttemptMax);
             try
             {
@@ -74,6 +73,7 @@ internal sealed class RetryingCalls(KvClient client)
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 failure = FailureReader.Read(e, _dispatcher.Connections.Only?.Address ?? address).After(failure);
+                _dispatcher.Connections.To(address).Reachability.AttemptFailed(failure);
                 telemetry?.Failed(failure);
             }
             if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);
@@ -102,19 +102,13 @@ internal sealed class RetryingCalls(KvClient client)
     /// Returns the address for an attempt. Even-numbered attempts go to the group's leader if it is known and
     /// reachable, and the others rotate through all nodes.
     /// </summary>
-    /// <param name="failed">The address of the last attempt. Concurrent calls share the rotation, so it could
-    /// otherwise return to that address each time.</param>
-    public string AddressFor(ulong group, int attempt, string? failed = null)
+    public string AddressFor(ulong group, int attempt)
     {
         var topology = _dispatcher.Topology;
         var leader = group == 0 || attempt % 2 == 1
             ? 0 : topology.Current.Ranges.FirstOrDefault(range => range.Group.GroupId == group)?.Group.Leader ?? 0;
-        if (leader != 0 && topology.AddressOf(leader) is { } address
-            && !_dispatcher.Connections.To(address).Reachability.IsUnreachable)
-            return address;
-        var candidates = topology.Candidates();
-        return candidates is [var first, var second, ..] && first == failed
-            && !_dispatcher.Connections.To(second).Reachability.IsFailing ? second : candidates[0];
+        return leader != 0 && topology.AddressOf(leader) is { } address
+            && !_dispatcher.Connections.To(address).Reachability.IsUnreachable ? address : topology.Candidates()[0];
     }
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).FailoverInvoker;

@@ -38,8 +38,9 @@ public sealed class WatchFailoverTests
         string[] endpoints = ["127.0.0.1:1", "127.0.0.1:2"];
         await using var client = new KvClient(endpoints, new() { Timeout = Patiently.Limit },
             address => new InterceptedChannel($"http://{node}", new RefusedWatches(address, asked, accepted: 2)));
-        await client.Cluster.MapAsync();
+        // Otherwise a slow first response would mark an endpoint as failing, and these channels never clear that mark.
         foreach (var endpoint in endpoints) client.Dispatcher.Connections.To(endpoint).Reachability.MarkAnswered();
+        await client.Cluster.MapAsync();
         client.Dispatcher.Connections.To(node).Reachability.ExpectResponse();
         client.Dispatcher.Connections.To(node).Reachability.TryMarkStalled();
 

@@ -122,7 +122,7 @@ internal sealed class StackRun
         var sites = new[] { _world.Primary, _procedure.Serving }.Distinct();
         var client = KvClient.Create(sites.Select(site => site.Endpoints(isBehindProxy)),
             _world.Attach(options, _world.Application, isBehindProxy, _world.Random.Chance(50) ? number % 3 : null));
-        return new Caller(_world, client, name, isBehindProxy ? ProgressCheck.ProxyBound : ProgressCheck.CallBound);
+        return new Caller(_world, client, name, ProgressCheck.CallBound);
     }
 
     private async Task RepeatAsync(Workload workload, Caller caller)

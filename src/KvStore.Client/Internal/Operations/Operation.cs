@@ -70,6 +70,8 @@ internal sealed class Operation
     public RangeRoute? Route;
     /// <summary>The node to which the current attempt is sent.</summary>
     public ulong Node;
+    /// <summary>The endpoint that forwards the current attempt, or null if it goes directly to its node.</summary>
+    public Reachability? Relay;
     public ClientSession? Session;
     public ulong Sequence;
     /// <summary>
@@ -310,6 +312,7 @@ internal sealed class Operation
         MaxStalenessMilliseconds = 0;
         AtRevision = 0;
         Route = null;
+        Relay = null;
         Session = null;
         MayBeApplied = false;
         Attempts = 0;

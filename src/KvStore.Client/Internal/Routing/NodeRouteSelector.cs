@@ -44,6 +44,9 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
         // If all endpoints are failing and the node's own address has never answered, use the endpoints anyway, because
         // they have at least worked before.
         if (usable.Count == 0 && direct is not { Reachability.HasAnswered: true }) usable = answered;
-        return usable.Count == 0 ? null : new NodeRoute(usable[attempt % usable.Count], IsForwarded: true);
+        if (usable.Count == 0) return null;
+        return new NodeRoute(
+            attempt == 0 ? usable.MinBy(each => each.Reachability.Avoidance)! : usable[attempt % usable.Count],
+            IsForwarded: true);
     }
 }

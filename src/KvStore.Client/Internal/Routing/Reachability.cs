@@ -19,6 +19,7 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     private static readonly TimeSpan FirstReplyMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PatientReplyMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AvoidedFor = TimeSpan.FromSeconds(10);
 
     private volatile bool _hasAnswered;
     private volatile bool _isOtherCluster;
@@ -28,6 +29,7 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     private volatile string? _successor;
     private long _failingSince = Never;
     private long _probedAt = Never;
+    private long _unavailableAt = Never;
 
     public bool HasAnswered => _hasAnswered;
 
@@ -47,6 +49,13 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     public bool IsUnreachable => _isOtherCluster || _isStalled || _isAtConnectionLimit
         || (Volatile.Read(ref _failingSince) is var since and not Never
             && (!_hasAnswered || time.GetElapsedTime(since) >= OutageMax));
+
+    /// <summary>
+    /// Orders the addresses for a call that any node can forward, with the lowest value first. An isolated node still
+    /// responds, but makes each call wait for a leader, so the address that was last unavailable comes last.
+    /// </summary>
+    public long Avoidance => Volatile.Read(ref _unavailableAt) is var at and not Never
+        && time.GetElapsedTime(at) < AvoidedFor ? at : Never;
 
     /// <summary>
     /// Returns a shortened connect timeout, or null for the normal timeout. The short timeout applies to an address
@@ -91,6 +100,11 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     }
 
     public void MarkFailing() => Interlocked.CompareExchange(ref _failingSince, time.GetTimestamp(), Never);
+
+    public void AttemptFailed(Failure failure)
+    {
+        if (failure.IsTransient) Volatile.Write(ref _unavailableAt, time.GetTimestamp());
+    }
 
     public void ExpectResponse() => _isSilent = true;
 

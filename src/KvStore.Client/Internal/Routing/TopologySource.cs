@@ -145,13 +145,19 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return MayListOtherSite ? failure with { Code = ErrorCode.Unavailable } : failure;
     }
 
-    /// <returns>Null, or the failure if the map describes another cluster.</returns>
-    public Failure? Learn(ClusterMap map, string address)
+    /// <returns>False if the map describes another cluster.</returns>
+    public bool TryLearn(ClusterMap map)
     {
         if (map.ClusterId == Current.ClusterId) Follow(map);
         if (MergeMap(map)) LeaderChanged?.Invoke();
+        return map.ClusterId == Current.ClusterId;
+    }
+
+    /// <returns>Null, or the failure if the map describes another cluster.</returns>
+    public Failure? Learn(ClusterMap map, string address)
+    {
         var reachability = connections.To(address).Reachability;
-        if (map.ClusterId == Current.ClusterId)
+        if (TryLearn(map))
         {
             reachability.MarkOwnCluster();
             return null;
@@ -184,7 +190,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>
     /// Addresses to try for a call that any node answers, in an order that changes from call to call. Addresses that
-    /// are failing come last.
+    /// are failing come last, after those that have been unavailable.
     /// </summary>
     public string[] Candidates() => Candidates(ref _rotation);
 
@@ -198,7 +204,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return [.. Rotate([.. byFailure[false]]), .. Rotate([.. byFailure[true]])];
 
         IEnumerable<string> Rotate(NodeConnection[] all) =>
-            all.Select((_, index) => all[(turn + index) % all.Length].Address);
+            all.Select((_, index) => all[(turn + index) % all.Length]).OrderBy(each => each.Reachability.Avoidance)
+                .Select(each => each.Address);
     }
 
     /// <returns>Whether the known leader of any group has changed.</returns>

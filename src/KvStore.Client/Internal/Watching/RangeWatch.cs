@@ -223,8 +223,9 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + skipped);
         var next = dispatcher.Paths.To(route.Group, node, attempts);
         // Choosing another replica does not help if the endpoint that relays the watch has failed.
-        if (next is { IsForwarded: true } relay && relay.Connection == avoided?.Connection)
-            next = dispatcher.Paths.To(route.Group, node, attempts + 1);
+        for (var skipped = 1; skipped <= 2; skipped++)
+            if (next is { IsForwarded: true } relay && relay.Connection == avoided?.Connection)
+                next = dispatcher.Paths.To(route.Group, node, attempts + skipped);
         return next is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }

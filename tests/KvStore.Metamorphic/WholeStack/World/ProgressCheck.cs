@@ -18,12 +18,6 @@ internal sealed class ProgressCheck(StackWorld world, Site site)
     /// <summary>The bound of a watch event. A watch leaves a frozen node after missing three bookmarks.</summary>
     public static readonly TimeSpan WatchBound = TimeSpan.FromSeconds(20);
 
-    /// <summary>
-    /// A known exception for a client that cannot reach the advertised addresses. Each request of a recipe may first
-    /// lose two seconds at an isolated node, so a call may succeed this late. It still must not fail.
-    /// </summary>
-    public static readonly TimeSpan ProxyBound = TimeSpan.FromSeconds(20);
-
     private readonly Dictionary<GroupId, TimeSpan> _leaderlessAt = [];
     private TimeSpan? _since;
 
