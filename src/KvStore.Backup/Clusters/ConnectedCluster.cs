@@ -24,6 +24,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) =>
         _client.Cluster.MapAsync(cancellationToken);
 
+    public Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken) =>
+        KvVersionSurvey.CurrentMapAsync(_client, cancellationToken);
+
     public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
         KvVersionSurvey.TakeAsync(_client, map, cancellationToken);
 

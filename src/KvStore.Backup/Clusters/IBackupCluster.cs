@@ -12,6 +12,9 @@ internal interface IBackupCluster
 
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken);
 
+    /// <summary>The map on which to base a change. <see cref="MapAsync"/> may return an outdated one.</summary>
+    Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken);
+
     Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="KvCluster.ReadRangeAsync"/>

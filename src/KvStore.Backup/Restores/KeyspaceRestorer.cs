@@ -1,6 +1,7 @@
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
 using KvStore.Client;
+using KvStore.Client.History;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Restores;
@@ -35,7 +36,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     /// <returns>The cluster map from before these changes.</returns>
     public async Task<KvClusterMap> PrepareAsync(List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken)
     {
-        var map = await NewestMapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
         if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion)) return map;
         foreach (var keyspace in Selected(keyspaces, target))
         {
@@ -77,7 +78,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var restored = new List<(string, KvBytes)>();
         if (target.Prefix.Length > 0 || target.As.Length > 0 || client.Cluster is not KvCluster cluster)
             return restored;
-        var map = await NewestMapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
         foreach (var name in Selected(source.Keyspaces, target).Where(each => each.Definition.Etcd)
             .Select(each => each.Definition.Name).Intersect(KeyspaceLeases.Keyspaces(map)))
         {
@@ -93,7 +94,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var keyspaces = Selected(saved, target).Select(each => each.Definition)
             .Where(each => each.QuotaBytes > 0 || each.Placement is not null).ToList();
         if (keyspaces.Count == 0) return;
-        var map = await NewestMapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in keyspaces.Where(each => each.QuotaBytes > 0))
         {
             if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion))
@@ -107,10 +108,6 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
             if (keyspace.Placement?.ToPlacement() is { } placement)
                 await PlaceAsync(keyspace.Name, placement, map, cancellationToken).ConfigureAwait(false);
     }
-
-    /// <summary>A lagging node's map may lack a new keyspace, or still have a dropped one of the same name.</summary>
-    private Task<KvClusterMap> NewestMapAsync(CancellationToken cancellationToken) =>
-        ClusterMapRetry.NewestAsync(new ConnectedCluster(client), cancellationToken);
 
     /// <summary>
     /// Applies a placement policy. The target may have different regions from the source, which must not make the

@@ -44,7 +44,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// <exception cref="KvBackupException">The target is not suitable. Nothing was changed.</exception>
     public async Task<RestoreSource> BeginAsync(RestoreSource source, CancellationToken cancellationToken)
     {
-        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         RequireSuitable(source, map);
         _canExpire = ClusterFeature.KeyTtl.IsEnabledAt(map.ClusterVersion);
         var identity = $"{source.Full.ClusterId} {source.Folder.Name} {target.Keyspace} "

@@ -223,7 +223,9 @@ internal sealed class Restorer
         var ttl = RemainingTtl(entry.Lease!, entry.TimeToLive);
         if (!isOrdinary)
             _withLeases ??=
-                [.. KeyspaceLeases.Keyspaces(await _cluster.MapAsync(cancellationToken).ConfigureAwait(false))];
+            [
+                .. KeyspaceLeases.Keyspaces(await _cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false)),
+            ];
         return await (isOrdinary || !_withLeases!.Contains(entry.Keyspace)
             ? _cluster.GrantAsync(ttl, entry.Keyspace, entry.Key, cancellationToken)
             : _cluster.LeasesOf(entry.Keyspace).GrantUnattendedAsync(ttl, cancellationToken)).ConfigureAwait(false);

@@ -1,5 +1,4 @@
 using KvStore.Backup.Catalog;
-using KvStore.Backup.Clusters;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
@@ -106,7 +105,7 @@ internal sealed class BaseLoader(RoleClaim claim, StandbyWriter writer, Followed
             notices.Warn($"{e.Message}; loading all keyspaces again");
             position = await claim.SaveAsync(position with { Kept = null }, cancellationToken).ConfigureAwait(false);
         }
-        var map = await ClusterMapRetry.NewestAsync(cluster, cancellationToken).ConfigureAwait(false);
+        var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var range in map.Ranges)
         {
             if (position.Readable!.Contains(range.Keyspace)) continue;

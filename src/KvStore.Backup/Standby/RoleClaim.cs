@@ -1,4 +1,3 @@
-using KvStore.Backup.Clusters;
 using KvStore.Client;
 using KvStore.Client.Standby;
 
@@ -104,7 +103,7 @@ internal sealed class RoleClaim
     {
         if (position.Obsolete is not [_, ..] names) return position;
         await SaveAsync(position, cancellationToken).ConfigureAwait(false);
-        var map = await ClusterMapRetry.NewestAsync(Site.Cluster, cancellationToken).ConfigureAwait(false);
+        var map = await Site.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in map.Keyspaces.Where(keyspace => names.Contains(keyspace.Name)))
             await Site.Changes.DropAsync(Role.Fence, keyspace, cancellationToken).ConfigureAwait(false);
         return await SaveAsync(position with { Obsolete = null }, cancellationToken).ConfigureAwait(false);

@@ -79,7 +79,7 @@ internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
     /// </summary>
     public async Task CopyEtcdLeasesAsync(IBackupCluster primary, CancellationToken cancellationToken)
     {
-        var map = await claim.Site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await claim.Site.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         if (!ClusterFeature.EtcdContinuity.IsEnabledAt(map.ClusterVersion)) return;
         foreach (var name in KeyspaceLeases.Keyspaces(map).Where(claim.Position!.Keyspaces.IsEtcd))
         {

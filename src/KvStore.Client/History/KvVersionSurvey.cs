@@ -43,6 +43,29 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
         };
     }
 
+    /// <summary>
+    /// Returns a map with every change that was complete before the call, which needs a quorum of the meta group. Nodes
+    /// before 0.8.0 cannot confirm that, so below cluster version 8 it returns the newest map of those that respond.
+    /// </summary>
+    /// <param name="client">The client. If it is not a <see cref="KvClient"/>, its ordinary map is returned.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    public static async Task<KvClusterMap> CurrentMapAsync(IKvClient client,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        if (client is not KvClient connected)
+            return await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var answer = await new RetryingCalls(connected).RepeatAsync(null, "cluster map", 0, connected.Options.Timeout,
+            static (node, options) =>
+                new Cluster.ClusterClient(node).GetMapAsync(new() { Linearizable = true }, options).ResponseAsync,
+            cancellationToken, outcomeOfLostAnswer: KvOutcome.NotApplied).ConfigureAwait(false);
+        // Only a node of an earlier release answers for another cluster, and the ordinary call excludes such a node.
+        var map = connected.Dispatcher.Topology.TryLearn(answer) ? KvClusterMap.From(answer)
+            : await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        return ClusterFeature.LinearizableMaps.IsEnabledAt(map.ClusterVersion) ? map
+            : (await TakeAsync(client, map, cancellationToken).ConfigureAwait(false)).NewerMap ?? map;
+    }
+
     /// <summary>Returns one node's cluster map, or null if the node has not answered.</summary>
     private static async Task<KvClusterMap?> AskAsync(Dispatcher dispatcher, ulong node,
         CancellationToken cancellationToken)

@@ -53,6 +53,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 }
             }
         }
+        if (request.Linearizable)
+            await node.Indexes.ReadMapAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return DescribeMap(ClientAddresses.AuthorityOf(context));
     }
 

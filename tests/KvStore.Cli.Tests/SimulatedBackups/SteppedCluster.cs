@@ -67,11 +67,13 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
 
     public void Dispose() => connection.Dispose();
 
-    public async Task<KvClusterMap> MapAsync(CancellationToken token)
-    {
-        var map = await Read(() => _real.MapAsync(token));
-        return EditMap(map with { ClusterVersion = ClusterVersion ?? map.ClusterVersion });
-    }
+    public async Task<KvClusterMap> MapAsync(CancellationToken token) => Edit(await Read(() => _real.MapAsync(token)));
+
+    public async Task<KvClusterMap> CurrentMapAsync(CancellationToken token) =>
+        Edit(await Read(() => _real.CurrentMapAsync(token)));
+
+    private KvClusterMap Edit(KvClusterMap map) =>
+        EditMap(map with { ClusterVersion = ClusterVersion ?? map.ClusterVersion });
 
     public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken token) =>
         (NewerClusterVersion ?? ClusterVersion) is { } version ? Task.FromResult(new KvVersionSurvey(version, true))

@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Client.History;
 using KvStore.Client.Locks;
 using KvStore.Metamorphic.Stack;
 using KvStore.Simulation.World;
@@ -7,7 +8,7 @@ namespace KvStore.Metamorphic.Failover;
 
 /// <summary>
 /// Creates a keyspace again with the other lock scope while one node is cut off. A long-lived client of that node must
-/// still agree with the other clients on the names of the keyspace's locks.
+/// still agree with the other clients on the names of the keyspace's locks, and on the current map.
 /// </summary>
 internal sealed class LockScopeRun(ulong seed, ReplicatedCluster cluster)
 {
@@ -50,6 +51,7 @@ internal sealed class LockScopeRun(ulong seed, ReplicatedCluster cluster)
             await using var held = await informed.Locks.AcquireAsync(Name, Long);
 
             var (rival, described) = (uninformed.Locks.TryAcquireAsync(Name), uninformed.Locks.DescribeAsync(Name));
+            var map = KvVersionSurvey.CurrentMapAsync(uninformed);
             await time.PassAsync(_random.Next(2000) / 1e3);
             world.Network.Heal();
 
@@ -57,6 +59,8 @@ internal sealed class LockScopeRun(ulong seed, ReplicatedCluster cluster)
                 throw new ViolationException($"'{held.Fence.Lock}' and '{second.Fence.Lock}' are both held");
             if ((await described).Holder is null)
                 throw new ViolationException($"the client of node {lagging.Id} does not see '{held.Fence.Lock}'");
+            if ((await map).Keyspaces.SingleOrDefault(keyspace => keyspace.Name == Tenant)?.OwnLocks != ownsLocks)
+                throw new ViolationException($"node {lagging.Id} has returned an outdated map as the current one");
             await cluster.WaitUntilReadyAsync();
         }
         return $"node {lagging.Id} missed {Rounds} changes of the lock scope";

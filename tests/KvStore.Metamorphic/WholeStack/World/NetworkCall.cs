@@ -98,7 +98,7 @@ internal sealed class NetworkCall : IncomingRequest
             {
                 if (request?.Length > RequestBytesMax)
                     throw new RpcException(new Status(StatusCode.ResourceExhausted, "the message is too large"));
-                response = await _site.RareAnswers.ServeAsync(_node, method, () => server.ServeAsync(
+                response = await _site.RareAnswers.ServeAsync(_node, method, request, () => server.ServeAsync(
                     new(new RequestContext(this, method, deadline, Aborted), request,
                         request is null ? Requests : null, method.IsStream ? Responses : null)));
             }

@@ -26,7 +26,7 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
 
     public TimeSpan Delay() => Occurs(_slow) ? TimeSpan.FromMilliseconds(random.Next(1500)) : TimeSpan.Zero;
 
-    public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, Func<Task<byte[]?>> serve)
+    public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, byte[]? request, Func<Task<byte[]?>> serve)
     {
         if (Occurs(_refused)) throw new NodeException(NodeErrorCode.Unavailable, "an injected refusal");
         if (method.InFrames && Occurs(_overloaded))
@@ -35,7 +35,9 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
         var response = await serve();
         if (method.MayWrite && Occurs(_unknown))
             throw new NodeException(new(NodeErrorCode.Unavailable, "an injected loss") { OutcomeUnknown = true });
-        if (!AreEnabled || method.FullName != GetMap || (int)node.Id.Value != _laggingNode) return response;
+        if (!AreEnabled || method.FullName != GetMap || (int)node.Id.Value != _laggingNode
+            || Protocol.V1.GetMapRequest.Parser.ParseFrom(request).Linearizable)
+            return response;
         if (_oldMap.Response is null || world.Now - _oldMap.At > MapAgeMax) _oldMap = (response, world.Now);
         return _oldMap.Response;
     }
