@@ -30,16 +30,17 @@ public sealed class AddressRotationTests
     {
         await using var client = new KvClient(Addresses, new KvClientOptions(), _ => new ModelCluster());
         var calls = new RetryingCalls(client);
-        var failed = new HashSet<string>();
+        await client.Cluster.MapAsync();
+        var (all, failed) = (client.Dispatcher.Topology.Candidates(), new HashSet<string>());
 
-        await calls.CallAsync("call", "call", group: 0, Patiently.Limit, (invoker, _) => failed.Count == 3
+        await calls.CallAsync("call", "call", group: 0, Patiently.Limit, (invoker, _) => failed.Count == all.Length - 1
             ? Task.FromResult(0) : throw Refuse(invoker), CancellationToken.None);
 
-        Assert.All(Addresses, _ => Assert.Equal(Addresses.Except(failed).Single(), calls.AddressFor(group: 0, 0)));
+        Assert.All(all, _ => Assert.Equal(all.Except(failed).Single(), calls.AddressFor(group: 0, 0)));
 
         RpcException Refuse(CallInvoker invoker)
         {
-            Assert.True(failed.Add(Addresses.Single(address => calls.InvokerTo(address) == invoker)));
+            Assert.True(failed.Add(all.Single(address => calls.InvokerTo(address) == invoker)));
             return new(new Status(StatusCode.Unavailable, "no leader"));
         }
     }

@@ -79,6 +79,8 @@ internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
     /// </summary>
     public async Task CopyEtcdLeasesAsync(IBackupCluster primary, CancellationToken cancellationToken)
     {
+        // The primary is closed to writes meanwhile, so the map is read only if it is needed.
+        if (!claim.Position!.Keyspaces.Live.Exists(keyspace => keyspace.Etcd)) return;
         var map = await claim.Site.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         if (!ClusterFeature.EtcdContinuity.IsEnabledAt(map.ClusterVersion)) return;
         foreach (var name in KeyspaceLeases.Keyspaces(map).Where(claim.Position!.Keyspaces.IsEtcd))

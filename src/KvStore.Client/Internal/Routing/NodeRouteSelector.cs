@@ -44,9 +44,7 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
         // If all endpoints are failing and the node's own address has never answered, use the endpoints anyway, because
         // they have at least worked before.
         if (usable.Count == 0 && direct is not { Reachability.HasAnswered: true }) usable = answered;
-        if (usable.Count == 0) return null;
-        return new NodeRoute(
-            attempt == 0 ? usable.MinBy(each => each.Reachability.Avoidance)! : usable[attempt % usable.Count],
-            IsForwarded: true);
+        var best = usable.GroupBy(endpoint => endpoint.Reachability.Avoidance).MinBy(equal => equal.Key)?.ToList();
+        return best is null ? null : new NodeRoute(best[attempt % best.Count], IsForwarded: true);
     }
 }

@@ -1,4 +1,5 @@
 using KvStore.Protocol;
+using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Routing;
 
@@ -103,8 +104,10 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
 
     public void AttemptFailed(Failure failure)
     {
-        if (failure.IsTransient) Volatile.Write(ref _unavailableAt, time.GetTimestamp());
+        if (failure.Code is ErrorCode.Unavailable or ErrorCode.DeadlineExceeded) Avoid();
     }
+
+    public void Avoid() => Volatile.Write(ref _unavailableAt, time.GetTimestamp());
 
     public void ExpectResponse() => _isSilent = true;
 

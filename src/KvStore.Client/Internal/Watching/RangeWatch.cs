@@ -221,12 +221,9 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
         // The first choice is the leader, which can also be the next replica in the ranking.
         for (var skipped = 1; skipped <= 2 && node == avoided?.Node && node != 0; skipped++)
             node = dispatcher.Nearest.NodeForWatch(route.Group, attempts + skipped);
-        var next = dispatcher.Paths.To(route.Group, node, attempts);
         // Choosing another replica does not help if the endpoint that relays the watch has failed.
-        for (var skipped = 1; skipped <= 2; skipped++)
-            if (next is { IsForwarded: true } relay && relay.Connection == avoided?.Connection)
-                next = dispatcher.Paths.To(route.Group, node, attempts + skipped);
-        return next is { } path
+        avoided?.Connection.Reachability.Avoid();
+        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
