@@ -30,6 +30,12 @@ internal static class CallHeaders
     /// <summary>Request header of a session stream: its requests are background work. The value is ignored.</summary>
     public const string Bulk = "kvstore-bulk";
 
+    /// <summary>
+    /// Marks a call that repeats one that timed out, so that it avoids a silent connection. The channel removes the
+    /// header, and ignores its value.
+    /// </summary>
+    public const string AfterTimeout = "kvstore-after-timeout";
+
     /// <summary>Request header of a call about one node: the id of the node to which the call is forwarded.</summary>
     public const string Node = "kvstore-node";
 

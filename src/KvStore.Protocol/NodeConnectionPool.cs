@@ -1,3 +1,5 @@
+using KvStore.Protocol.Liveness;
+
 namespace KvStore.Protocol;
 
 /// <summary>
@@ -8,8 +10,9 @@ namespace KvStore.Protocol;
 /// <param name="open">Creates a connection.</param>
 /// <param name="credentials">Returns the current credentials. When they change, the connections are replaced.</param>
 /// <param name="observer">Is notified whether requests reach the node.</param>
+/// <param name="monitor">Names the connections that have stopped answering, which new calls avoid.</param>
 internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<object?>? credentials = null,
-    IConnectionObserver? observer = null) : HttpMessageHandler
+    IConnectionObserver? observer = null, SilenceMonitor? monitor = null) : HttpMessageHandler
 {
     internal const int CallsPerConnection = 100;
 
@@ -34,7 +37,8 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
     private bool _disposed;
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
-        CancellationToken cancellationToken) => Choose().SendAsync(request, observer, cancellationToken);
+        CancellationToken cancellationToken) =>
+        Choose(request.Headers.Remove(CallHeaders.AfterTimeout)).SendAsync(request, observer, cancellationToken);
 
     protected override void Dispose(bool disposing)
     {
@@ -50,12 +54,14 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
         base.Dispose(disposing);
     }
 
-    private Connection Choose()
+    private Connection Choose(bool isAfterTimeout)
     {
         if (credentials is not null && credentials() != Volatile.Read(ref _openedWith)) ReplaceConnections();
         var connections = Volatile.Read(ref _connections);
         foreach (var connection in connections)
-            if (connection.Waiting < CallsPerConnection) return connection;
+            if (connection.Waiting < CallsPerConnection
+                && monitor?.IsSuspect(connection.Handler, isAfterTimeout) != true)
+                return connection;
         return TryGrow(connections.Length) ?? connections.MinBy(static connection => connection.Waiting)!;
     }
 
@@ -98,6 +104,8 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
     {
         private readonly HttpMessageInvoker _http = new(handler);
         private int _waiting;
+
+        public HttpMessageHandler Handler { get; } = handler;
 
         public int Waiting => Volatile.Read(ref _waiting);
 

@@ -15,7 +15,7 @@ public sealed class SilentServerTests
         var stream =
             await NodeChannel.ConnectAsync(new DnsEndPoint("localhost", ((IPEndPoint)listener.LocalEndpoint).Port),
                 CancellationToken.None);
-        await using var connection = Assert.IsType<NetworkStream>(stream);
+        await using var connection = Assert.IsAssignableFrom<NetworkStream>(stream);
         Assert.Equal(TestPlatform.IsLinux ? TimeSpan.FromSeconds(4) : TimeSpan.Zero,
             TcpLivenessTimeout.Of(connection.Socket));
         Assert.Equal(1,

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using Microsoft.Extensions.Logging;
 
@@ -48,7 +49,7 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
     {
         // Each loop has its own stream, because the next loop can start before this one has closed its stream.
         LeaseStream? stream = null;
-        var failures = 0;
+        var (failures, hasTimedOut) = (0, false);
         while (TakeDue(out var looked, out var due, out var wait, out var changed))
         {
             if (due.Count == 0)
@@ -60,11 +61,13 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
                     await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
-            if (await TryRenewAsync(Connect, due).ConfigureAwait(false))
+            using var timeLimit = new CancellationTokenSource(client.Options.AttemptTimeout, _time);
+            if (await TryRenewAsync(Connect, due, timeLimit.Token).ConfigureAwait(false))
             {
-                failures = 0;
+                (failures, hasTimedOut) = (0, false);
                 continue;
             }
+            hasTimedOut = timeLimit.IsCancellationRequested;
             stream?.Dispose();
             stream = null;
             if (!client.IsDisposed) _ = client.Dispatcher.Topology.RefreshAsync();
@@ -72,8 +75,9 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
         }
         stream?.Dispose();
 
-        LeaseStream Connect() =>
-            stream ??= new LeaseStream(calls.ClientTo(calls.AddressFor(group, failures)).KeepAlive(new CallOptions()));
+        // A short lease would expire before the channel has proved that its connection was dropped.
+        LeaseStream Connect() => stream ??= new LeaseStream(calls.ClientTo(calls.AddressFor(group, failures))
+            .KeepAlive(new CallOptions(hasTimedOut ? new Metadata { { CallHeaders.AfterTimeout, "1" } } : null)));
     }
 
     /// <summary>
@@ -105,15 +109,15 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
         }
     }
 
-    private async Task<bool> TryRenewAsync(Func<LeaseStream> connect, List<RenewedLease> due)
+    private async Task<bool> TryRenewAsync(Func<LeaseStream> connect, List<RenewedLease> due,
+        CancellationToken timeLimit)
     {
-        using var timeLimit = new CancellationTokenSource(client.Options.AttemptTimeout, _time);
         try
         {
             var stream = connect();
             var sent = _time.GetTimestamp();
             var answer =
-                await stream.RenewAsync(due.Select(lease => lease.Id.Value), timeLimit.Token).ConfigureAwait(false);
+                await stream.RenewAsync(due.Select(lease => lease.Id.Value), timeLimit).ConfigureAwait(false);
             Take(answer, due, sent);
             if (answer.Error is { } error) Log.KeepAliveFailed(client.Dispatcher.Log, group, error.Message);
             return answer.Error is null;
