@@ -43,6 +43,9 @@ public readonly record struct ScanQuery(RangeRoute Route, ReadOnlyMemory<byte> S
     /// <summary>The interval for <see cref="ScanAnswer.TotalCount"/>, or null if no count is wanted.</summary>
     public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)? Counted { get; init; }
 
+    /// <summary>Slows the scan down once its snapshot has been chosen, or is null.</summary>
+    internal IReadPacer? Pacer { get; init; }
+
     internal CallTrace? Trace { get; init; }
 }
 

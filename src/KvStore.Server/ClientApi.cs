@@ -114,6 +114,8 @@ internal sealed class ClientApi : IDisposable
 
     public ServiceTable Services { get; }
 
+    public MemoryBudget Budget => _budget;
+
     public NestedCalls Nested => Services.Nested;
 
     public void MapTo(WebApplication web, MetricReader metrics)

@@ -98,12 +98,12 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         static bool IsRefused(CommandResult result) => result.Status == CommandStatus.EpochNotMatch;
     }
 
-    /// <inheritdoc cref="ChangePage.Read"/>
+    /// <inheritdoc cref="ChangePage.ReadAsync"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
-        CancellationToken cancellationToken, int bytesMax = ChangePage.BytesByDefault) =>
+        CancellationToken cancellationToken, int bytesMax = ChangePage.BytesByDefault, IReadPacer? pacer = null) =>
         reads.ReadHistoryAsync(route, ReadConsistency.FollowerQuorum,
-            (after, skip, through, bytesMax), static (owned, asked) =>
-                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through, asked.bytesMax)),
+            (after, skip, through, bytesMax, pacer), static (owned, asked) =>
+                ChangePage.ReadAsync(owned, asked.after, asked.skip, asked.through, asked.bytesMax, asked.pacer),
             AwaitedKeys.None, cancellationToken);
 
     public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline, ulong followerFence = 0,

@@ -33,26 +33,30 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
     /// skipping the first <paramref name="skip"/> writes.
     /// </summary>
     /// <exception cref="NodeException">The revisions are not retained, or have no timestamp yet.</exception>
-    public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through, int bytesMax)
+    public static async ValueTask<ChangePage> ReadAsync(OwnedRange owned, Revision after, ulong skip, Revision through,
+        int bytesMax, IReadPacer? pacer)
     {
-        if (owned.Held.Floor is not { } floor || after < floor)
+        var held = owned.Held;
+        if (held.Floor is not { } floor || after < floor)
             throw new NodeException(NodeErrorCode.Compacted,
                 $"the history after revision {after} is not retained, because no continuous backup has a retention "
                 + "hold on it");
         if (through <= after) return new ChangePage([], More: false);
-        if (through > owned.Store.Revision || owned.Held.SecondOf(through) == RetainedHistory.Undated)
+        if (through > owned.Store.Revision || held.SecondOf(through) == RetainedHistory.Undated)
             throw new NodeException(NodeErrorCode.FutureRevision,
                 $"through: revision {through} is newer than any revision returned for a retention hold");
         using var cursor = owned.Store.ReadWrites(after);
         var (changes, bytes) = (new List<(KeyValue, ulong)>(), 0L);
         foreach (var write in Writes(cursor, skip, through))
         {
-            bytes += OverheadBytes + write.Key.Length + write.Value.Length;
+            var size = OverheadBytes + write.Key.Length + write.Value.Length;
+            bytes += size;
             if (bytes > bytesMax && changes.Count > 0)
-                return Dated(changes, owned.Held, through) with { More = true };
-            changes.Add((write, owned.Held.SecondOf(write.Modified)));
+                return Dated(changes, held, through) with { More = true };
+            changes.Add((write, held.SecondOf(write.Modified)));
+            if (pacer is not null) await pacer.AdvanceAsync(size);
         }
-        return Dated(changes, owned.Held, through);
+        return Dated(changes, held, through);
     }
 
     private static ChangePage Dated(List<(KeyValue Write, ulong Second)> changes, RetainedHistory held,

@@ -86,10 +86,13 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
                 refusal = await AwaitLocksAsync(locked, trace, cancellationToken);
             if (refusal is not null) throw new NodeException(refusal);
             TAnswer answer;
+            bool hasBegunInTime;
             var lastHandOff = replica.Machine?.HandOffs.LastEnded;
             try
             {
-                answer = await read(this, replica, query);
+                var reading = read(this, replica, query);
+                hasBegunInTime = !reading.IsCompleted && time.Now < until;
+                answer = await reading;
             }
             catch (Exception failure) when (ReadFailures.Translate(replica, failure) is { } error)
             {
@@ -98,7 +101,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             }
             // The keys may have moved to another group during the read. The next attempt checks ownership again.
             if (keysOf is not null && replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
-            if (until is null || time.Now < until) return answer;
+            // A scan pins its revision before it first waits, and its wait for other scans can outlast the lease.
+            if (until is null || time.Now < until || (hasBegunInTime && answer is ScanAnswer)) return answer;
             // The process was paused during the read and the lease expired. The result may be stale, so retry with a
             // quorum.
             (until, refusal) = await WaitAsync(replica, consistency, null, LogIndex.None, trace, cancellationToken);

@@ -7,15 +7,16 @@ internal static class ScanPage
 {
     public static async ValueTask<ScanAnswer> ReadAsync(RangeReader store, RangeSnapshot snapshot, ScanQuery query)
     {
-        var selected =
-            query.Selection == default ? null : new FilteredScan(snapshot, query.Start, query.End, query.Selection);
+        var selected = query.Selection == default
+            ? null : new FilteredScan(snapshot, query.Start, query.End, query.Selection, query.Pacer);
         (List<KeyValue> values, var more) = query.Kind == ScanResultKind.Count ? ([], false)
             : selected is null
                 ? await snapshot.ReadPageAsync(
-                    query.Start, query.End, query.Order, query.Content, query.Limit, query.BytesMax)
+                    query.Start, query.End, query.Order, query.Content, query.Limit, query.BytesMax, query.Pacer)
                 : await selected.ReadPageAsync(query.After, query.Order, query.Content, query.Limit, query.BytesMax);
         var count = query.Kind != ScanResultKind.Count ? values.Count
-            : query.Selection.HasFilter ? selected!.Count() : store.Count(snapshot, query.Start.Span, query.End.Span);
+            : query.Selection.HasFilter ? await selected!.CountAsync()
+            : store.Count(snapshot, query.Start.Span, query.End.Span);
         return new ScanAnswer(values, count, more, query.At ?? snapshot.Revision)
         {
             TotalCount = query.Counted is not var (start, end) ? 0

@@ -41,6 +41,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, Transac
         var deadline = time.Now + timeLimit;
         using var barrier = replicas.View.Find(range.Group) is { View.IsLeader: true } leader
             ? transactions.Of(range.Group).HoldBackWriters(leader, range.Keyspace, keys) : null;
+        // Writers wait for the barrier, so the scan must not wait for other scans.
+        if (barrier is not null) query = query with { Pacer = null };
         while (time.Now < deadline)
         {
             // If the range has left the map (for example, after a split), scan without locks, because that attempt

@@ -4,6 +4,7 @@ using KvStore.Node.Backups;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Keys;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Session;
@@ -50,7 +51,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             if (router.ReplicaOf(Find(request.Route).Group, context) is { } replica)
                 await replica.SendAsync<ReadRangeRequest, ReadRangeResponse>(context.Method,
                     new(context, request, null, responses), []).ConfigureAwait(false);
-            else await ReadAsync(request, responses, context.CancellationToken).ConfigureAwait(false);
+            else await ReadAsync(request, responses, context.Memory.Budget?.Reads, context.CancellationToken)
+                .ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -102,10 +104,12 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         if (router.ReplicaOf(range.Group, context) is { } replica)
             return await replica.SendAsync<ReadChangesRequest, ReadChangesResponse>(request, context)
                 .ConfigureAwait(false);
-        var page =
-            await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
-                request.Skip, new Revision(request.Through), context.CancellationToken,
-                PageSizeLimits.For(request.PageBytes)).ConfigureAwait(false);
+        var bytesMax = PageSizeLimits.For(request.PageBytes);
+        // A standby must keep up with the writes, so its pages overtake those of long scans.
+        using var pacer = ReadPacer.For(context.Memory, LargeReads.SmallBytesMax, bytesMax, context.CancellationToken);
+        var page = await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
+            request.Skip, new Revision(request.Through), context.CancellationToken, bytesMax, pacer)
+            .ConfigureAwait(false);
         var response = new ReadChangesResponse { More = page.More };
         var clock = new TtlClock(node, range.Group);
         foreach (var ((write, second), earliest) in page.Changes.Zip(page.EarliestSeconds))
@@ -151,7 +155,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         : ranges.Find(route.RangeId, route.Epoch);
 
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
-        CancellationToken cancellationToken)
+        LargeReads? reads, CancellationToken cancellationToken)
     {
         var (range, throttle) = (Find(request.Route), new BulkThrottle(node.Admission, time, Ambient.Delay));
         using var pinned =
@@ -169,11 +173,13 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         var clock = new TtlClock(node, range.Group);
         if (request.ByRevision)
         {
+            using var sorting = reads is null || pinned.Keys <= PieceKeysMax
+                ? null : await reads.Searches.AcquireAsync(PieceBytesMax, cancellationToken).ConfigureAwait(false);
             // Use a dedicated thread, because sorting and waiting for the disk would hold up the requests in the pool.
             var reading = pinned.ReadsInBackground
-                ? Task.Factory.StartNew(() => ReadByRevisionAsync(SendAndWait), cancellationToken,
+                ? Task.Factory.StartNew(() => ReadByRevisionAsync(SendAndWait, sorting), cancellationToken,
                     TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()
-                : ReadByRevisionAsync(SendAsync);
+                : ReadByRevisionAsync(SendAsync, sorting);
             await reading.ConfigureAwait(false);
             return;
         }
@@ -186,9 +192,14 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             await SendAsync(PieceOf(values)).ConfigureAwait(false);
         }
 
-        Task ReadByRevisionAsync(Func<ReadRangeResponse, Task> send) => pinned.ReadByRevisionAsync(
-            new Revision(request.MinModRevision), start, request.End.Memory, PieceBytesMax,
-            values => send(PieceOf(values)));
+        Task ReadByRevisionAsync(Func<ReadRangeResponse, Task> send, IDisposable? sorting) =>
+            pinned.ReadByRevisionAsync(new Revision(request.MinModRevision), start, request.End.Memory, PieceBytesMax,
+                values =>
+                {
+                    // The first records follow the sort. From then on, each piece waits for its turn when it is sent.
+                    if (values.Count > 0) sorting?.Dispose();
+                    return send(PieceOf(values));
+                });
 
         // The task is already complete, so the read continues on the dedicated thread.
         Task SendAndWait(ReadRangeResponse response)

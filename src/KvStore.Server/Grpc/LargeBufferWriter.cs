@@ -1,6 +1,7 @@
 using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
 
@@ -10,7 +11,7 @@ namespace KvStore.Server.Grpc;
 /// </summary>
 internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messageBytes) : IBufferWriter<byte>
 {
-    private const int BlockBytes = 4 << 10;
+    private const int BlockBytes = 4 << 10, SmallBodyBytesMax = 64 << 10;
     /// <summary>The buffers come from the shared array pool, which keeps 32 of each size per core afterwards.</summary>
     private const int BufferBytesMax = 256 << 10;
 
@@ -32,6 +33,27 @@ internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messag
         {
             // At the deadline, the gRPC server completes the response on another thread, even during this method.
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, closed.Message));
+        }
+    }
+
+    /// <summary>Sends a whole body. A large one is not retained while a slow client reads its copy.</summary>
+    public static Task SendAsync(HttpResponse response, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+    {
+        response.ContentLength = body.Length;
+        return body.Length <= SmallBodyBytesMax || HttpMethods.IsHead(response.HttpContext.Request.Method)
+            ? response.Body.WriteAsync(body, cancellationToken).AsTask()
+            : SendLargeAsync(response, body, cancellationToken);
+
+        static async Task SendLargeAsync(HttpResponse response, ReadOnlyMemory<byte> body,
+            CancellationToken cancellationToken)
+        {
+            // Kestrel would copy what is written before the headers into small blocks.
+            await response.StartAsync(cancellationToken).ConfigureAwait(false);
+            new LargeBufferWriter(response.BodyWriter, body.Length).Write(body.Span);
+#pragma warning disable IDE0059 // The state machine would keep the body alive during the flush.
+            body = default;
+#pragma warning restore IDE0059
+            await response.BodyWriter.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -6,6 +6,7 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
@@ -102,8 +103,8 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
     public Task SendAsync(string contentType, ReadOnlyMemory<byte> body)
     {
         Memory.Response.Transfer(body.Length);
-        (http.Response.ContentType, http.Response.ContentLength) = (contentType, body.Length);
-        return http.Response.Body.WriteAsync(body).AsTask();
+        http.Response.ContentType = contentType;
+        return LargeBufferWriter.SendAsync(http.Response, body, CancellationToken.None);
     }
 
     public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(Ranges.Map.ClusterVersion);

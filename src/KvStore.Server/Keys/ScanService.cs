@@ -57,9 +57,12 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         (start, end) = new KeyBounds(start, end).Within(range.Keys);
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
+        var bytesMax = PageSizeLimits.For(request.PageBytes);
+        // Most scans end with their first page, so it overtakes the later pages of long scans.
+        using var pacer = ReadPacer.For(memory.Call, request.Resume.IsEmpty ? bytesMax / 8 : bytesMax, bytesMax,
+            cancellationToken);
         var query = new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
-            request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax),
-            PageSizeLimits.For(request.PageBytes),
+            request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), bytesMax,
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
             request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
             request.CountOnly ? ScanResultKind.Count : ScanResultKind.Records,
@@ -67,6 +70,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             {
                 Selection = selection, After = isSorted && !request.Resume.IsEmpty ? position.Key : default,
                 Counted = request.TotalCount ? (request.Start.Memory, request.End.Memory) : null, Trace = recorded,
+                Pacer = pacer,
             };
         var answer = await BudgetedReads.ScanAsync(node, query, memory, cancellationToken).ConfigureAwait(false);
         var response = new ScanResponse

@@ -11,7 +11,7 @@ namespace KvStore.Server.Memory;
 internal static class BudgetedReads
 {
     /// <summary>The size of a page while the budget has no room for the requested size.</summary>
-    private const int SmallPageBytes = 64 << 10;
+    private const int SmallPageBytes = LargeReads.SmallBytesMax;
 
     public static async ValueTask<GetAnswer> GetAsync(KvNode node, GetQuery query, Reservation memory,
         CancellationToken cancellationToken)
@@ -51,9 +51,10 @@ internal static class BudgetedReads
         MonotonicTime deadline, CancellationToken cancellationToken)
     {
         // Like a get, a lookup of one record reserves nothing in advance.
-        if (query.Index.FindIn(node.Map) is { } index && !query.Filter.IsLookupIn(index.Definition)
-            && !memory.TryHold(query.BytesMax))
-            query = query with { BytesMax = SmallPageBytes };
+        var isPage = query.Index.FindIn(node.Map) is { } index && !query.Filter.IsLookupIn(index.Definition);
+        using var permit = isPage && query.Limit > IndexQuery.LimitByDefault && memory.Call.Budget is { } budget
+            ? await budget.Reads.Queries.AcquireAsync(query.Limit, cancellationToken).ConfigureAwait(false) : null;
+        if (isPage && !memory.TryHold(query.BytesMax)) query = query with { BytesMax = SmallPageBytes };
         while (true)
         {
             var page = await node.IndexQueries.QueryAsync(query, deadline).ConfigureAwait(false);

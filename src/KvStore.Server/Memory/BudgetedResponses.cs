@@ -8,7 +8,7 @@ namespace KvStore.Server.Memory;
 
 /// <summary>
 /// Counts every response against the <see cref="MemoryBudget"/> until it has been sent. The message of a stream waits
-/// for room before it is serialized. A unary response does not, because its handler has reserved room for what it read.
+/// for room and for its turn before it is serialized. A unary response does not, because its handler has waited.
 /// </summary>
 internal sealed class BudgetedResponses(MemoryBudget budget) : PipelineStage(StageScope.Request)
 {
@@ -66,7 +66,8 @@ internal sealed class BudgetedResponses(MemoryBudget budget) : PipelineStage(Sta
         {
             try
             {
-                if (!_memory.TryHold(bytes)) await WaitAsync(bytes, cancellationToken).ConfigureAwait(false);
+                if (bytes > LargeReads.SmallBytesMax || !_memory.TryHold(bytes))
+                    await WaitAsync(bytes, cancellationToken).ConfigureAwait(false);
                 _memory.Transfer(bytes);
                 await responses.WriteAsync(message, cancellationToken).ConfigureAwait(false);
             }
@@ -80,6 +81,7 @@ internal sealed class BudgetedResponses(MemoryBudget budget) : PipelineStage(Sta
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(_cancelled, cancellationToken);
             await _memory.HoldUnsentAsync(bytes, either.Token).ConfigureAwait(false);
+            await _memory.Call.WaitForTurnAsync(bytes, either.Token).ConfigureAwait(false);
         }
     }
 }

@@ -41,6 +41,14 @@ internal sealed class CallMemory
     /// <summary>The reservations that hold memory. Guarded by the budget's lock.</summary>
     public List<Reservation> Held => field ??= [];
 
+    /// <summary>The permit of a joined response that has yet to be formatted as JSON, or null.</summary>
+    public ReadLimiter.Permit? ListPermit { get; set; }
+
+    /// <summary>Lets smaller calls run before a large message is parsed or serialized.</summary>
+    public ValueTask WaitForTurnAsync(long messageBytes, CancellationToken cancellationToken) =>
+        messageBytes > LargeReads.SmallBytesMax && Budget is not null
+            ? Budget.Reads.Pages.WaitForTurnAsync(messageBytes, cancellationToken) : default;
+
     public Reservation NewRequest() => new(this, RequestCopies) { IsRequest = true };
 
     /// <summary>Returns a further reservation, for a stream that builds several responses at the same time.</summary>
@@ -70,6 +78,7 @@ internal sealed class CallMemory
 
     public void Complete()
     {
+        ListPermit?.Dispose();
         if (Interlocked.Or(ref _state, Completed) == Used) Budget!.Release(this);
     }
 }

@@ -31,6 +31,8 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
     private int _headerRead;
     private long _messageLeft;
 
+    private uint MessageBytes => BinaryPrimitives.ReadUInt32BigEndian(_header.AsSpan(1));
+
     public override bool CanRead => true;
 
     public override bool CanSeek => false;
@@ -49,12 +51,15 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
         if (_messageLeft > 0)
         {
             _messageLeft -= count;
+            // The gRPC client parses the message as soon as it is complete.
+            if (_messageLeft == 0)
+                await memory.Call.WaitForTurnAsync(MessageBytes, cancellationToken).ConfigureAwait(false);
             return count;
         }
         buffer.Span[..count].CopyTo(_header.AsSpan(_headerRead));
         _headerRead += count;
         if (_headerRead < HeaderBytes) return count;
-        (_headerRead, _messageLeft) = (0, BinaryPrimitives.ReadUInt32BigEndian(_header.AsSpan(1)));
+        (_headerRead, _messageLeft) = (0, MessageBytes);
         if (memory.Call.Budget?.ResponseBytesMax / memory.Copies is { } max
             && _messageLeft > Math.Max(max, WriteResultBytesMax))
             throw Errors.ToRpc(ResponseSizeTracker.TooLarge(max));

@@ -87,6 +87,8 @@ internal sealed class ApiStage : IAsyncDisposable
 
     public NestedCalls NestedCalls => _api.Nested;
 
+    public Memory.MemoryBudget Budget => _api.Budget;
+
     public Task StartAsync(CancellationToken cancellationToken) => _ports.ServeClientsAsync(_web, cancellationToken);
 
     /// <summary>Serves the metrics and the console on the HTTP port, and begins to export the metrics.</summary>

@@ -5,10 +5,19 @@ namespace KvStore.Storage.Engine;
 /// it sorts by value, it selects the keys from the index alone and reads only the records that it returns.
 /// </summary>
 public sealed class FilteredScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-    KeySelection selection)
+    KeySelection selection, IReadPacer? pacer = null)
 {
     /// <summary>The number of keys that pass the filters.</summary>
-    public long Count() => snapshot.Scan(start, end, content: ScanContent.KeysOnly).LongCount(Matches);
+    public async ValueTask<long> CountAsync()
+    {
+        var count = 0L;
+        foreach (var entry in snapshot.Scan(start, end, content: ScanContent.KeysOnly))
+        {
+            await PaceAsync(entry.Key.Length + RangeSnapshot.RecordOverheadBytes).ConfigureAwait(false);
+            if (Matches(entry)) count++;
+        }
+        return count;
+    }
 
     /// <summary>Returns one page, as <see cref="RangeSnapshot.ReadPageAsync"/> does.</summary>
     /// <param name="after">The last key of the previous page, or empty. A scan in key order ignores it.</param>
@@ -19,9 +28,15 @@ public sealed class FilteredScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> st
         var previous = selection.SortBy == SortTarget.Key ? null : Find(after);
         foreach (var (entry, valueBytes) in Candidates(start, end, order))
         {
-            if (!Matches(entry) || (previous is { } last && selection.Compare(entry, last, order) <= 0)) continue;
             var holdsValue = content == ScanContent.KeysAndValues || selection.SortBy == SortTarget.Value;
-            page.Add(entry, entry.Key.Length + RangeSnapshot.RecordOverheadBytes + (holdsValue ? valueBytes : 0));
+            var bytes = entry.Key.Length + RangeSnapshot.RecordOverheadBytes + (holdsValue ? valueBytes : 0);
+            var isWanted = Matches(entry) && (previous is not { } last || selection.Compare(entry, last, order) > 0);
+            // In key order, each wanted value is loaded. Other orders skip most values, unless they sort by them.
+            var readsValue = selection.SortBy == SortTarget.Value || (isWanted && selection.SortBy == SortTarget.Key);
+            await PaceAsync(readsValue ? bytes : entry.Key.Length + RangeSnapshot.RecordOverheadBytes)
+                .ConfigureAwait(false);
+            if (!isWanted) continue;
+            page.Add(entry, bytes);
             if (page.More && selection.SortBy == SortTarget.Key) break;
         }
         var entries = page.TakeEntries();
@@ -29,6 +44,8 @@ public sealed class FilteredScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> st
         else if (selection.SortBy != SortTarget.Value) await snapshot.LoadValuesAsync(entries).ConfigureAwait(false);
         return (entries, page.More);
     }
+
+    private ValueTask PaceAsync(long bytes) => pacer?.AdvanceAsync(bytes) ?? default;
 
     private bool Matches(KeyValue entry) => selection.Matches(entry);
 

@@ -56,10 +56,12 @@ public sealed class RangeSnapshot : IDisposable
     /// </summary>
     /// <param name="limit">The maximum number of keys.</param>
     /// <param name="bytesMax">The maximum size of the keys and values, plus 32 bytes per key.</param>
+    /// <param name="pacer">Is awaited before each batch of records is read.</param>
     /// <returns>The keys and values, and whether more keys follow.</returns>
     /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public async ValueTask<(List<KeyValue> Values, bool More)> ReadPageAsync(ReadOnlyMemory<byte> start,
-        ReadOnlyMemory<byte> end, ScanOrder order, ScanContent content, int limit, long bytesMax)
+        ReadOnlyMemory<byte> end, ScanOrder order, ScanContent content, int limit, long bytesMax,
+        IReadPacer? pacer = null)
     {
         var page = new IndexPage();
         var (ids, records) = (new RecordId[Leaf.Capacity], new byte[]?[Leaf.Capacity]);
@@ -69,12 +71,18 @@ public sealed class RangeSnapshot : IDisposable
         do
         {
             next = ReadIndex(next, start, end, order, page);
-            var fitting = 0;
+            var (fitting, before) = (0, bytes);
             for (; fitting < page.Count; fitting++)
             {
-                bytes += page.Key(fitting).Length + RecordOverheadBytes
+                var total = bytes + page.Key(fitting).Length + RecordOverheadBytes
                     + (content == ScanContent.KeysAndValues ? page[fitting].ValueLength : 0);
-                if (values.Count + fitting > 0 && (values.Count + fitting >= limit || bytes > bytesMax)) break;
+                if (values.Count + fitting > 0 && (values.Count + fitting >= limit || total > bytesMax)) break;
+                bytes = total;
+            }
+            if (pacer is not null)
+            {
+                await pacer.AdvanceAsync(bytes - before).ConfigureAwait(false);
+                ThrowIfEnded();
             }
             if (content == ScanContent.KeysAndValues)
                 await _records.ReadManyAsync(IdsOf(page, fitting, ids), records).ConfigureAwait(false);

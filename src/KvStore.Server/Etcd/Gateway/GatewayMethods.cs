@@ -36,7 +36,7 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
 
         Task HandleAsync(HttpContext http) => method.IsStream
             ? StreamAsync<TResponse>(http, method, responses => ServeAsync(http, method, handler, responses))
-            : RespondAsync(http, method, ServeAsync(http, method, handler, responses: null));
+            : RespondAsync(http, method, () => ServeAsync(http, method, handler, responses: null));
     }
 
     /// <summary>Returns null if the client has disconnected, which <see cref="JsonGateway"/> handles.</summary>
@@ -45,16 +45,22 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
         && HttpExchange.Of(http).Confine(failure, method.FullName, method.MayWrite) is { } error
             ? new NodeException(error) : failure);
 
-    private static async Task RespondAsync<TResponse>(HttpContext http, ApiMethod method, Task<TResponse> serving)
+    private static async Task RespondAsync<TResponse>(HttpContext http, ApiMethod method, Func<Task<TResponse>> serve)
     {
         try
         {
-            var response = (IMessage)(await serving.ConfigureAwait(false))!;
-            await JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response)).ConfigureAwait(false);
+            await FormatAsync().Unwrap().ConfigureAwait(false);
         }
         catch (Exception e) when (StatusOf(e, http, method) is { } status)
         {
             await JsonResponses.WriteErrorAsync(http, status).ConfigureAwait(false);
+        }
+
+        // It returns the sending without awaiting it, so that the response's objects do not wait for a slow client.
+        async Task<Task> FormatAsync()
+        {
+            var response = (IMessage)(await serve().ConfigureAwait(false))!;
+            return JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response));
         }
     }
 

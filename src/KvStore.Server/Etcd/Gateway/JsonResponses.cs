@@ -5,6 +5,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.Json;
 using KvStore.Node;
+using KvStore.Server.Grpc;
+using KvStore.Server.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Etcd.Gateway;
@@ -19,8 +21,8 @@ internal static class JsonResponses
     public static Task WriteAsync(HttpContext http, Action<Utf8JsonWriter> write)
     {
         var body = Format(write);
-        http.Response.ContentLength = body.WrittenCount;
-        return http.Response.Body.WriteAsync(body.WrittenMemory, http.RequestAborted).AsTask();
+        HttpExchange.Of(http).Memory.ListPermit?.Dispose();
+        return LargeBufferWriter.SendAsync(http.Response, body.WrittenMemory, http.RequestAborted);
     }
 
     /// <summary>Writes one message of a stream.</summary>

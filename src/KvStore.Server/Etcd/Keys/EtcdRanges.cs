@@ -21,11 +21,17 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// trip to the leader.
     /// </summary>
     private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
+    /// <summary>
+    /// With more concurrent lists, a new list begins with a small page, because it drops that page if it proves to be
+    /// large and has to wait.
+    /// </summary>
+    private const int ListsWithLargeStartMax = 8;
 
     private readonly UnaryHandler<Native.GetRequest, Native.GetResponse> _get =
         native.Unary<Native.GetRequest, Native.GetResponse>();
     private readonly UnaryHandler<Native.ScanRequest, Native.ScanResponse> _scan =
         native.Unary<Native.ScanRequest, Native.ScanResponse>();
+    private int _lists;
 
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
     public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
@@ -39,15 +45,22 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         }
         for (var before = size.Bytes; ; size.Bytes = before)
         {
+            var lists = Interlocked.Increment(ref _lists);
             try
             {
-                return await JoinPagesAsync(keyspace, request, size, context).ConfigureAwait(false);
+                var isCrowded = lists > ListsWithLargeStartMax || context.Memory.Budget?.Reads.Lists.Waiting > 0;
+                return await JoinPagesAsync(keyspace, request, size,
+                    isCrowded && !size.HasPermit ? PartBytes : JoinedPageBytes, context).ConfigureAwait(false);
             }
             catch (Exception e) when (request.Revision <= 0 && IsCompacted(e))
             {
                 // The first page's revision was compacted before the last page was read. The caller asked for the
                 // newest revision, so the read starts again.
                 context.CancellationToken.ThrowIfCancellationRequested();
+            }
+            finally
+            {
+                Interlocked.Decrement(ref _lists);
             }
         }
     }
@@ -59,7 +72,8 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         if (!RangeTranslation.IntervalOf(request).HasEnd)
             yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
         else
-            await foreach (var (part, _) in PagesAsync(keyspace, request, PartBytes, context).ConfigureAwait(false))
+            await foreach (var (part, _) in
+                PagesAsync(keyspace, request, PartBytes, PartBytes, context).ConfigureAwait(false))
                 yield return part;
     }
 
@@ -77,11 +91,11 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
 
     private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        ResponseSizeTracker size, RequestContext context)
+        ResponseSizeTracker size, uint firstPageBytes, RequestContext context)
     {
         RangeResponse? joined = null;
         await foreach (var (part, keysLeft) in
-            PagesAsync(keyspace, request, JoinedPageBytes, context).ConfigureAwait(false))
+            PagesAsync(keyspace, request, firstPageBytes, JoinedPageBytes, context).ConfigureAwait(false))
         {
             var bytes = SizeOf(part);
             size.Add(bytes, joined is null ? keysLeft * (bytes / Math.Max(1, part.Kvs.Count)) : 0);
@@ -96,10 +110,10 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// header, the count and <c>more</c>.
     /// </summary>
     private async IAsyncEnumerable<(RangeResponse Part, long KeysLeft)> PagesAsync(EtcdKeyspace keyspace,
-        RangeRequest request, uint pageBytes, RequestContext context)
+        RangeRequest request, uint firstPageBytes, uint pageBytes, RequestContext context)
     {
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
-        scan.PageBytes = pageBytes;
+        scan.PageBytes = firstPageBytes;
         var page = await _scan(scan, context).ConfigureAwait(false);
         // Clients start watches from the header's revision, so it must be the revision that was read, unless the client
         // requested a specific revision.
@@ -118,7 +132,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
                 yield break;
             }
             yield return (part, Math.Max(0, (request.Limit > 0 ? Math.Min(request.Limit, count) : count) - returned));
-            (scan.Resume, scan.TotalCount) = (page.Next, false);
+            (scan.Resume, scan.TotalCount, scan.PageBytes) = (page.Next, false, pageBytes);
             if (request.Limit > 0) scan.Limit -= (uint)page.Kvs.Count;
             page = await _scan(scan, context).ConfigureAwait(false);
         }

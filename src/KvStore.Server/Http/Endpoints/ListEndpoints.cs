@@ -13,7 +13,10 @@ internal static class ListEndpoints
 
     private const int LimitDefault = 100;
 
-    public static async Task ListAsync(HttpCall call)
+    public static Task ListAsync(HttpCall call) => StartSendingAsync(call).Unwrap();
+
+    /// <summary>Does not await the sending, so that the page's objects do not wait for a slow client.</summary>
+    private static async Task<Task> StartSendingAsync(HttpCall call)
     {
         var (target, interval) = (call.Target, call.Target.ReadInterval());
         var options = OptionsOf(target) with
@@ -30,7 +33,7 @@ internal static class ListEndpoints
             Delimiter = target.Key("delimiter") ?? [], PrefixLength = target.Key("prefix")?.Length ?? 0,
         };
         await page.ReadAsync(call).ConfigureAwait(false);
-        await call.SendJsonAsync(json =>
+        return call.SendJsonAsync(json =>
         {
             json.WriteObjects("items", page.Entries, entry => json.WriteEntry(entry, options.Content));
             if (page.Delimiter.Length > 0)
@@ -38,7 +41,7 @@ internal static class ListEndpoints
             else json.WriteString("readToken", WatchPositions.Of(target.Keyspace, page.Positions).ToText());
             if (page.Rest is { } left)
                 json.WriteString("cursor", whole.CursorAt((whole.IsDescending ? left.End : left.Start).Span));
-        }).ConfigureAwait(false);
+        });
     }
 
     public static async Task CountAsync(HttpCall call)

@@ -1,0 +1,29 @@
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// The limits on concurrent large reads (docs/internals/decisions/pauses.md). They follow the number of cores, whereas
+/// the <see cref="MemoryBudget"/> of a large machine admits more objects than a collection can move in a short pause.
+/// </summary>
+internal sealed class LargeReads(int cores, TimeProvider time)
+{
+    /// <summary>A read or a message up to this size never waits.</summary>
+    public const int SmallBytesMax = 64 << 10;
+
+    /// <summary>Limits the steps that only need this node: reading a page, and parsing or serializing one.</summary>
+    public ReadLimiter Pages { get; } = new(cores, TimeSpan.FromMilliseconds(500), time);
+
+    /// <summary>
+    /// Limits the reads that filter or sort far more keys than a page holds. They run to their end in turn, because
+    /// they would all miss their deadlines if they shared the time.
+    /// </summary>
+    public ReadLimiter Searches { get; } = new(Math.Max(1, cores / 2), TimeSpan.FromSeconds(3), time);
+
+    /// <summary>Limits the large pages of index queries, which spend much of their time on other nodes.</summary>
+    public ReadLimiter Queries { get; } = new(2 * cores, TimeSpan.FromMilliseconds(100), time);
+
+    /// <summary>
+    /// Limits the responses that are joined from several pages. Each occupies a thread while it is serialized, so half
+    /// of the pool stays free.
+    /// </summary>
+    public ReadLimiter Lists { get; } = new(Math.Max(1, cores / 2), TimeSpan.FromSeconds(3), time);
+}

@@ -1,0 +1,44 @@
+using KvStore.Storage.Engine;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// Makes one read wait for a permit as soon as it proves to be large, and keeps the permit until it is disposed. Not
+/// thread-safe.
+/// </summary>
+/// <param name="cost">The size by which the read is ranked among the waiting ones.</param>
+/// <param name="pageBytes">The size of a full page. A read that examines much more is a search.</param>
+internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, CancellationToken cancellationToken)
+    : IReadPacer, IDisposable
+{
+    /// <summary>After this many bytes, the read lets the work that is queued in the thread pool run.</summary>
+    private const int SliceBytes = 1 << 20;
+
+    private (ReadLimiter Limiter, ReadLimiter.Permit Permit)? _held;
+    private long _bytes, _sliceEnd = LargeReads.SmallBytesMax;
+
+    /// <summary>Returns null for a call from within the process, which is not limited.</summary>
+    public static ReadPacer? For(CallMemory call, long cost, long pageBytes, CancellationToken cancellationToken) =>
+        call.Budget is { } budget ? new(budget.Reads, cost, pageBytes, cancellationToken) : null;
+
+    public ValueTask AdvanceAsync(long bytes)
+    {
+        // A single record may exceed a page, so only the earlier steps can make the read a search.
+        var isSearch = _bytes > pageBytes + SliceBytes;
+        return (_bytes += bytes) <= _sliceEnd ? default : PauseAsync(isSearch ? reads.Searches : reads.Pages);
+    }
+
+    public void Dispose() => _held?.Permit.Dispose();
+
+    private async ValueTask PauseAsync(ReadLimiter limiter)
+    {
+        _sliceEnd = _bytes + SliceBytes;
+        if (_held?.Limiter == limiter)
+        {
+            await Task.Yield();
+            return;
+        }
+        Dispose();
+        _held = (limiter, await limiter.AcquireAsync(cost, cancellationToken).ConfigureAwait(false));
+    }
+}

@@ -1,0 +1,67 @@
+using KvStore.Server.Memory;
+
+namespace KvStore.Server.Tests.Memory;
+
+public sealed class ReadLimiterTests
+{
+    private const int Mebibyte = 1 << 20;
+    private static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(1);
+
+    private readonly ManualTimeProvider _time = new();
+    private readonly ReadLimiter _limiter;
+
+    public ReadLimiterTests() => _limiter = new(permits: 1, HoldMax, _time);
+
+    [Fact]
+    public async Task Cheap_reads_overtake_an_expensive_one_but_do_not_starve_it()
+    {
+        var running = _limiter.TryAcquire()!;
+        var (expensive, overtaken) = (AcquireAsync(10), 0);
+        while (true)
+        {
+            var cheap = AcquireAsync(1);
+            running.Dispose();
+            if (await Task.WhenAny(expensive, cheap) == expensive) break;
+            running = await cheap;
+            Assert.InRange(++overtaken, 1, 20);
+        }
+        Assert.InRange(overtaken, 10, 20);
+    }
+
+    [Fact]
+    public async Task A_cancelled_read_takes_no_permit_and_a_stuck_one_loses_it()
+    {
+        var stuck = _limiter.TryAcquire()!;
+        using var impatient = new CancellationTokenSource();
+        var cancelled = _limiter.AcquireAsync(1, impatient.Token).AsTask();
+        var next = AcquireAsync(1);
+        await impatient.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
+
+        _time.AdvanceTo(HoldMax);
+
+        await next;
+        stuck.Dispose();
+        Assert.Null(_limiter.TryAcquire());
+    }
+
+    [Fact]
+    public async Task A_read_that_examines_far_more_than_a_page_waits_among_the_searches()
+    {
+        var reads = new LargeReads(cores: 1, _time);
+        var search = reads.Searches.TryAcquire()!;
+        using var pacer = new ReadPacer(reads, Mebibyte, pageBytes: Mebibyte, CancellationToken.None);
+        await pacer.AdvanceAsync(3 * Mebibyte).AsTask().WaitAsync(Patiently.Limit);
+        Assert.Null(reads.Pages.TryAcquire());
+
+        var continued = pacer.AdvanceAsync(2 * Mebibyte).AsTask();
+
+        Assert.Equal(1, reads.Searches.Waiting);
+        Assert.NotNull(reads.Pages.TryAcquire());
+        search.Dispose();
+        await continued;
+    }
+
+    private Task<ReadLimiter.Permit> AcquireAsync(long cost) =>
+        _limiter.AcquireAsync(cost, CancellationToken.None).AsTask().WaitAsync(Patiently.Limit);
+}
