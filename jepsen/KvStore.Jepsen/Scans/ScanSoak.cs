@@ -1,0 +1,81 @@
+using System.CommandLine;
+using KvStore.Client;
+using KvStore.Jepsen.Processes;
+
+namespace KvStore.Jepsen.Scans;
+
+/// <summary>
+/// Runs 100 large reads at once through one API after another, on three nodes with the default timeouts. The run fails
+/// if a group holds an election, or if a small call of another client takes more than 500 ms.
+/// </summary>
+internal static class ScanSoak
+{
+    public const string Usage = "soak scans [--time 10s] [--values short,long] [--api all|NAME,…] [--megabytes 50]";
+
+    private const int Readers = 100;
+
+    private static readonly ToolCommand Line = new("scans");
+    private static readonly Option<TimeSpan> TimeOption =
+        Line.Duration("--time", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1), TimeSpan.FromHours(1));
+    private static readonly Option<string?>
+        ValuesOption = Line.Choice<string?>("--values", "short,long", ["short", "long", "short,long"]),
+        ApiOption = Line.Text("--api"),
+        ServerOption = Line.Text("--server");
+    private static readonly Option<int> MegabytesOption = Line.Number("--megabytes", 50, 1, 100);
+
+    public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
+    {
+        var parsed = Line.ParseOrThrow(rest);
+        var apis = parsed.GetValue(ApiOption) is { } names and not "all" ? names.Split(',') : LargeReader.Apis;
+        if (apis.Except(LargeReader.Apis).FirstOrDefault() is { } unknown)
+            throw new UsageException($"--api {unknown}: expected one of {string.Join(", ", LargeReader.Apis)}");
+        var server = parsed.Server(ServerOption);
+        var directory = Directory.CreateTempSubdirectory("kvstore-scans-").FullName;
+        output.WriteLine($"Three nodes in {directory}");
+        await using var cluster =
+            await ProcessCluster.StartAsync(new() { Server = server, Directory = directory }, cancellationToken);
+        await using var client =
+            KvClient.Create(cluster.Endpoints, new KvClientOptions { Timeout = TimeSpan.FromSeconds(60) });
+        var failures = 0;
+        foreach (var values in parsed.GetValue(ValuesOption)!.Split(','))
+        {
+            var data = await ScannedData.LoadAsync(client, cluster, values, values == "short" ? 100 : 10_000,
+                parsed.GetValue(MegabytesOption));
+            foreach (var api in apis)
+            {
+                var result = await MeasureAsync(cluster, client, data, api, parsed.GetValue(TimeOption),
+                    cancellationToken);
+                output.WriteLine($"{values,-5} {api,-7} {result}{(result.MeetsTarget ? "" : " FAILED")}");
+                if (!result.MeetsTarget) failures++;
+            }
+        }
+        output.WriteLine(failures > 0 ? $"{failures} loads missed the target. Data and logs: {directory}"
+            : Machine.IsBusy ? "All small calls succeeded. Pauses and elections are not judged on a busy machine."
+            : $"No election, and no small call above {ScanResult.PauseMax.TotalMilliseconds} ms.");
+        await cluster.DisposeAsync();
+        if (failures == 0) cluster.Wipe();
+        return failures > 0 ? 1 : 0;
+    }
+
+    private static async Task<ScanResult> MeasureAsync(ProcessCluster cluster, KvClient client, ScannedData data,
+        string api, TimeSpan time, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var observer = new Bystander(cluster, client);
+        var before = await observer.ReadCountersAsync(cancellationToken);
+        // Two thirds of the readers call a node that must forward their requests. Every tenth reader is slow.
+        var readers = Enumerable.Range(0, Readers)
+            .Select(i => new LargeReader(cluster.Endpoints[i % cluster.Nodes.Count], data, isSlow: i % 10 == 9))
+            .ToList();
+        stop.CancelAfter(time);
+        var pause = observer.MeasureLongestCallAsync(stop.Token);
+        await Task.WhenAll(readers.Select(reader => Task.Run(() => reader.RunAsync(api, stop.Token))));
+        var longest = await pause;
+        cancellationToken.ThrowIfCancellationRequested();
+        var after = await observer.ReadCountersAsync(cancellationToken);
+        return new ScanResult(readers.Sum(reader => reader.Bytes) / time.TotalSeconds, longest,
+            after.Elections - before.Elections, after.CollectionSeconds - before.CollectionSeconds,
+            cluster.Nodes.Max(node => node.PeakResidentBytes),
+            [.. readers.SelectMany(reader => reader.Errors)]);
+    }
+}
