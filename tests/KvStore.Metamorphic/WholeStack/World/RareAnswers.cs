@@ -26,7 +26,8 @@ internal sealed class RareAnswers(StackWorld world, ClientNetwork weather, Virtu
 
     public TimeSpan Delay() => Occurs(_slow) ? TimeSpan.FromMilliseconds(random.Next(1500)) : TimeSpan.Zero;
 
-    public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, byte[]? request, Func<Task<byte[]?>> serve)
+    public async Task<byte[]?> ServeAsync(VirtualNode node, ApiMethod method, byte[]? request,
+        Func<Task<byte[]?>> serve)
     {
         if (Occurs(_refused)) throw new NodeException(NodeErrorCode.Unavailable, "an injected refusal");
         if (method.InFrames && Occurs(_overloaded))
