@@ -5,7 +5,7 @@ using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
 using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnSignal);
-return await Commands.RunAsync(args, Console.Out, Console.Error, stop.Token);
+return await Entrance.RunAsync(args, stop.Token);
 
 void OnSignal(PosixSignalContext context)
 {

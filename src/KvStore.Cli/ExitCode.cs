@@ -13,4 +13,6 @@ internal enum ExitCode
     Fenced = 7,
     Permission = 8,
     LockLost = 9,
+    NotLinearizable = 10,
+    Undecided = 11,
 }

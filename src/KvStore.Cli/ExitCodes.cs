@@ -18,6 +18,8 @@ internal static class ExitCodes
           7  fenced: the fencing token is not the newest
           8  permission denied
           9  lock lost: the command that ran under the lock was terminated
+         10  violation: kvctl check gave the verdict NotLinearizable
+         11  undecided: kvctl check gave the verdict Unknown
         """;
 
     public static ExitCode Of(Exception error) => error switch

@@ -142,6 +142,7 @@ internal static class Kvctl
         group.Add(EventsCommand.Build(builder));
         group.Add(DebugCommand.Build(builder));
         group.Add(BenchCommand.Build(builder));
+        group.Add(CheckCommand.Build(builder, globals));
 
         group = new CommandGroup(root, "Secure the cluster");
         group.Add(CertificateCommand.Build(builder));

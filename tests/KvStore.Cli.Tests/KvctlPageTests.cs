@@ -15,6 +15,6 @@ public sealed partial class KvctlPageTests
         Assert.Equal(Enum.GetValues<ExitCode>().Select(code => (int)code), rows);
     }
 
-    [GeneratedRegex(@"^\| (\d) \|", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\| (\d+) \|", RegexOptions.Multiline)]
     private static partial Regex ExitCodeRow();
 }

@@ -75,6 +75,7 @@ while read -r example; do
     "kvctl issuer grant "*) secured "$trust && $example" ;;
     "kvctl cert revoke "*) secured "rm -r certs && ln -s .kvstore/certs . && kvctl cert create client app && $example" ;;
     "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) secured "$example" ;;
+    "kvctl check "*) continue ;; # check.sh runs this command.
     "kvctl kubernetes "*) continue ;; # These run only in pods, which chart.sh tests.
     "kvctl standby "*" --endpoints "*) continue ;; # These need a second cluster. manual.sh starts one when it runs the commands in docs/operating/standby.md.
     "kvctl queue "*) run "kvctl put queue/mails/sequence 0"; run "$example" ;;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the commands and C# snippets of the manual. The `sh` blocks run in one shell, as if a reader had pasted them,
-# beginning with the ten pages for newcomers in their order. A comment after a command can state its result:
+# beginning with the eleven pages for newcomers in their order. A comment after a command can state its result:
 #   # => TEXT       The command prints TEXT. Lines are joined by ", ", and tabs are shown as spaces.
 #   exit code N     The command exits with N.
 #   until Ctrl-C    The command prints something, and exits with 0 when it is interrupted.
@@ -59,6 +59,7 @@ elsewhere() {
     *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # These run only if they are installed.
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
+    "kvctl check"*|"tools/kvctl check"*) ;;                    # check.sh tests these.
     *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted run these.
     "tools/jepsen suite"*) ;;                                  # tools/test --full runs this.
     *) return 1 ;;
@@ -162,7 +163,7 @@ commands=0
 first_pages=""
 if [ $# -eq 0 ]; then
   first_pages=$(sed -nE 's|^[0-9]+\. [^(]*\(([^)]*)\).*|docs/\1|p' "$root/docs/README.md")
-  [ "$(wc -l <<<"$first_pages")" -eq 10 ] || fail "docs/README.md does not list ten pages"
+  [ "$(wc -l <<<"$first_pages")" -eq 11 ] || fail "docs/README.md does not list eleven pages"
 fi
 # Nothing is started or reset between these pages, because a reader would not do so either.
 for page in $first_pages; do

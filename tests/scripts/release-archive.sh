@@ -25,7 +25,7 @@ tar xzf "$feed"/kvstore-*-linux-*.tar.gz -C installed --strip-components=1
 [ "$(installed/kvctl --version)" = "$("$kvctl" --version)" ] || fail "kvctl in the archive does not run"
 for file in LICENSE THIRD-PARTY-NOTICES.md LibraryNotices.txt dotnet/{LICENSE,ThirdPartyNotices}.txt config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done
 if [ ! -f installed/KvStore.Server.dll ] && [ ! -f installed/kvctl.dll ]; then
-  for program in KvStore.Server kvctl; do
+  for program in KvStore.Server kvctl KvStore.Jepsen; do
     for package in 'Microsoft\.NETCore\.App\.Runtime\.[^@]*' 'Google\.Protobuf'; do
       grep -q "\"pkg:nuget/$package@[0-9]" "installed/$program.cdx.json" || fail "the bill of materials of $program lacks $package"
     done

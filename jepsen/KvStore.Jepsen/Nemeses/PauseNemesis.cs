@@ -9,6 +9,8 @@ internal sealed class PauseNemesis : INemesis
 
     public string Summary => "pause one node (preferably a leader), a quorum or all nodes for 0.1 to 4 s";
 
+    public string? Unavailable => OperatingSystem.IsWindows() ? "needs SIGSTOP, which Windows does not have" : null;
+
     public async Task StrikeAsync(NemesisContext context)
     {
         var victims = context.Random.Next(10) switch

@@ -20,7 +20,7 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
         for (var i = 0; i < ports.Count;
              i++)
             founders.Add(
-                new JsonObject
+                (JsonNode)new JsonObject
                 {
                     ["NodeId"] = i + 1, ["ClientAddress"] = At(i, ports[i].Client),
                     ["PeerAddress"] = At(i, ports[i].Peer),

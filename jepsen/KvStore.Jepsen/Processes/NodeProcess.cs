@@ -7,13 +7,14 @@ namespace KvStore.Jepsen.Processes;
 internal sealed class NodeProcess(int id, string server, string configuration, string log, NodePorts ports,
     ProcessGuard guard)
 {
-    private const int SignalContinue = 18;
-    private const int SignalStop = 19;
     private const int WaitForProcess = 1;
     // WSTOPPED | WEXITED | WNOWAIT: wait until the child stops or exits, but leave its status for other waiters.
     private const int WaitStoppedOrExitedNoReap = 0x2 | 0x4 | 0x0100_0000;
     private const int ErrorInterrupted = 4;
     private const int SignalInfoBytes = 128;
+    private static readonly int SignalContinue = OperatingSystem.IsLinux() ? 18 : 19;
+    private static readonly int SignalStop = OperatingSystem.IsLinux() ? 19 : 17;
+    private readonly Lock _logGate = new();
     private Process? _process;
     private readonly List<int> _unexplained = [];
     private bool _killed;
@@ -73,15 +74,10 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     {
         if (IsRunning) throw new InvalidOperationException($"node {id} is already running");
         if (EndedByItself) _unexplained.Add(_process!.ExitCode);
-        // The shell redirects the output to the log file, so no pipe has to be read, and exec keeps the process id.
-        // setsid gives the node its own session, so it does not receive the terminal's Ctrl-C.
-        var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
-        start.ArgumentList.Add("-c");
-        start.ArgumentList.Add(
-            "if command -v setsid >/dev/null 2>&1; then s=setsid; fi; case $0 in *.dll) d=dotnet;; esac; "
-            + "configuration=$1 log=$2; shift 2; exec $s \"$@\" $d \"$0\" --config \"$configuration\" >>\"$log\" 2>&1 "
-            + "</dev/null");
-        foreach (var argument in (string[])[Server, configuration, log, .. Machine]) start.ArgumentList.Add(argument);
+        string[] command =
+            [.. Machine, .. Server.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet"] : Array.Empty<string>(),
+                Server, "--config", configuration];
+        var start = OperatingSystem.IsWindows() ? WithPipes(command) : InShell(command);
         // Remove this program's own KVSTORE_ variables, which a node would interpret as settings.
         foreach (var name in start.Environment.Keys.Where(
             k => k.StartsWith("KVSTORE_", StringComparison.OrdinalIgnoreCase)).ToList())
@@ -91,6 +87,11 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         IsPaused = false;
         _process = Process.Start(start) ?? throw new InvalidOperationException($"node {id} could not be started");
         guard.Watch(ProcessId);
+        if (!start.RedirectStandardOutput) return;
+        _process.OutputDataReceived += AppendToLog;
+        _process.ErrorDataReceived += AppendToLog;
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
     }
 
     /// <summary>Sends SIGKILL and waits until the process has exited.</summary>
@@ -162,14 +163,33 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     }
 
     /// <summary>Returns the last non-empty line of the node's log.</summary>
-    public string LastLine() =>
-        File.Exists(log) ? File.ReadLines(log).LastOrDefault(l => l.Trim().Length > 0) ?? "(empty log)" : "(no log)";
+    public string LastLine() => ReadLog().LastOrDefault(l => l.Trim().Length > 0) ?? "(empty log)";
 
-    public string LogTail()
+    public string LogTail() => string.Join('\n', ReadLog().TakeLast(20));
+
+    /// <summary>
+    /// The shell redirects the output to the log file, so no pipe has to be read, and exec keeps the process id. setsid
+    /// gives the node its own session, so it does not receive the terminal's Ctrl-C.
+    /// </summary>
+    private ProcessStartInfo InShell(string[] command) => new("/bin/sh", ["-c",
+        """if command -v setsid >/dev/null 2>&1; then s=setsid; fi; exec $s "$@" >>"$0" 2>&1 </dev/null""",
+        log, .. command]);
+
+    private static ProcessStartInfo WithPipes(string[] command) => new(command[0], command[1..])
     {
-        if (!File.Exists(log)) return "(no log)";
-        var lines = File.ReadAllLines(log);
-        return string.Join('\n', lines.TakeLast(20));
+        RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        CreateNoWindow = true,
+    };
+
+    private void AppendToLog(object sender, DataReceivedEventArgs line)
+    {
+        if (line.Data is null) return;
+        lock (_logGate) File.AppendAllText(log, line.Data + "\n");
+    }
+
+    private string[] ReadLog()
+    {
+        lock (_logGate) return File.Exists(log) ? File.ReadAllLines(log) : ["(no log)"];
     }
 
     private void Signal(int signal)

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.Versioning;
+using KvStore.Cli.Platform.Windows;
 
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>
 /// Kills any remaining nodes when this program exits, even after SIGKILL. A shell in a separate session reads process
-/// ids from a pipe, and kills those processes when the pipe is closed.
+/// ids from a pipe, and kills those processes when the pipe is closed. On Windows, a job object has the same effect.
 /// </summary>
 internal sealed class ProcessGuard : IDisposable
 {
@@ -28,10 +30,15 @@ internal sealed class ProcessGuard : IDisposable
         """;
 
     private readonly object _lock = new();
-    private readonly Process _shell;
+    private readonly Process? _shell;
 
     public ProcessGuard()
     {
+        if (OperatingSystem.IsWindows())
+        {
+            JoinJob();
+            return;
+        }
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false, RedirectStandardInput = true };
         foreach (var argument in (string[])["-c",
             "if command -v setsid >/dev/null 2>&1; then s=setsid; fi; exec $s /bin/sh -c \"$0\"", Script])
@@ -46,13 +53,26 @@ internal sealed class ProcessGuard : IDisposable
 
     public void Dispose()
     {
+        if (_shell is null) return;
         _shell.StandardInput.Close();
         _shell.WaitForExit();
         _shell.Dispose();
     }
 
+    /// <summary>All later children inherit the job. Its handle stays open, so they are killed at the exit.</summary>
+    [SupportedOSPlatform("windows")]
+    private static void JoinJob()
+    {
+        var job = Kernel32.CreateJobObjectW(0, 0);
+        var limits = new Kernel32.JobLimits { Flags = Kernel32.KillOnJobClose };
+        Kernel32.Require(job != 0
+            && Kernel32.SetInformationJobObject(job, Kernel32.ExtendedLimits, limits, Kernel32.JobLimits.Bytes)
+            && Kernel32.AssignProcessToJobObject(job, Kernel32.CurrentProcess));
+    }
+
     private void Tell(string what, int process)
     {
+        if (_shell is null) return;
         lock (_lock)
         {
             _shell.StandardInput.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{what} {process}"));

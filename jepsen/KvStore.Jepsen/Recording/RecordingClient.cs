@@ -12,13 +12,16 @@ namespace KvStore.Jepsen.Recording;
 /// single write. The recorded interval of a call spans all of its attempts.
 /// </summary>
 internal sealed class RecordingClient(RecordingClientRole role, ClusterClient client, Recorder recorder, Random random,
-    string? workload = null)
+    ClientHabits habits, string? workload = null)
 {
     private readonly Dictionary<string, RecordingClient> _byWorkload = [];
     private int _name = recorder.NewClient();
     private List<RecordingClient>? _concurrent;
 
     public RecordingClientRole Role => role;
+
+    /// <inheritdoc cref="ClientHabits.ReadsStale"/>
+    public bool ReadsStale => habits.ReadsStale;
 
     /// <summary>This client's own random number generator, derived from the run's seed.</summary>
     public Random Random => random;
@@ -28,11 +31,11 @@ internal sealed class RecordingClient(RecordingClientRole role, ClusterClient cl
     /// </summary>
     public IEnumerable<RecordingClient> Concurrent(int count) => _concurrent ??=
         [.. Enumerable.Range(0, count).Select(_ =>
-            new RecordingClient(role, client, recorder, new Random(random.Next()), workload))];
+            new RecordingClient(role, client, recorder, new Random(random.Next()), habits, workload))];
 
     /// <summary>Returns the sequential client that runs an added workload on this client's connection.</summary>
     public RecordingClient For(string added) => _byWorkload.GetValueOrDefault(added)
-        ?? (_byWorkload[added] = new RecordingClient(role, client, recorder, new Random(random.Next()), added));
+        ?? (_byWorkload[added] = new(role, client, recorder, new Random(random.Next()), habits, added));
 
     /// <summary>Executes and records a read. A failed read is recorded as having no effect.</summary>
     /// <returns>Whether the call completed.</returns>
@@ -56,6 +59,7 @@ internal sealed class RecordingClient(RecordingClientRole role, ClusterClient cl
     private async Task<bool> DoAsync(string key, string op, JsonNode? request, Func<KvClient, Task<JsonNode?>> call,
         Effect effect)
     {
+        await habits.WaitForTurnAsync();
         var entry = new Entry
         {
             Client = _name, Key = key, Op = op, Workload = workload, In = request, Call = recorder.Now,

@@ -11,7 +11,7 @@ namespace KvStore.Jepsen.Runs;
 
 /// <summary>
 /// Executes one test run. It starts a cluster, runs clients under faults, heals the cluster, performs the final reads,
-/// checks the history and writes the report.
+/// checks the history and writes the report. With a store that is already running, it only runs the clients.
 /// </summary>
 internal sealed class JepsenRun
 {
@@ -54,40 +54,68 @@ internal sealed class JepsenRun
     {
         output.WriteLine(
             $"{options.Workload.Name} under {options.NemesisNames}, {options.Nodes} nodes{(options.Regions is { } regions ? $" in {regions}" : "")}, {options.Clients} clients, {options.Time.TotalSeconds:0.#} s, seed {options.Seed}{(options.Plant is { } plant ? $", planted bug {plant}" : "")} → {options.Directory}");
-        var run = new JepsenRun(options, output);
-        foreach (var (name, reason) in run._skipped) output.WriteLine($"skipped {name}: {reason}");
-        Directory.CreateDirectory(options.Directory);
-        var problem = await run.LoadAsync(cancellationToken);
-        var result = run.Judge(problem, cancellationToken);
+        var (result, judgement) = await ExecuteAsync(options, output, cancellationToken);
+        Report.Write(options, result, judgement, output);
+        if (result.Verdict == Verdict.Linearizable) WipeData(options.Directory);
+        if (result.Explanation is { } explanation) output.WriteLine(explanation);
         output.WriteLine(result);
         return result;
     }
 
-    private async Task<string?> LoadAsync(CancellationToken cancellationToken)
+    /// <summary>Like <see cref="RunAsync"/>, but prints only the progress, and writes only the history.</summary>
+    public static async Task<(RunResult Result, HistoryCheckResult Judgement)> ExecuteAsync(RunOptions options,
+        TextWriter output, CancellationToken cancellationToken)
+    {
+        var run = new JepsenRun(options, output);
+        foreach (var (name, reason) in run._skipped) output.WriteLine($"skipped {name}: {reason}");
+        Directory.CreateDirectory(options.Directory);
+        var loading = run.LoadAsync(cancellationToken);
+        var overload = await OverloadProbe.MeasureAsync(loading);
+        return run.Judge(await loading, overload, cancellationToken);
+    }
+
+    /// <returns>The problem that prevented the workload from finishing, or null.</returns>
+    private async Task<Shortfall?> LoadAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await using var cluster =
-                await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken);
-            await using var leaders = new LeaderFinder(cluster);
-            await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
-            await using var actors = new RecordingClientPool(cluster, _recorder, _options.Clients, _options.Seed);
-            _groups = await GroupsAsync(cluster, cancellationToken);
-            return await WorkAsync(cluster, leaders, control, actors, cancellationToken)
-                ?? EndedByItself(cluster)
-                ?? await ReplicaHashCheck.DifferenceAsync(leaders, _options.Nodes);
+            return _options.Store is { } store
+                ? await LoadRunningStoreAsync(store, cancellationToken) : await LoadNewClusterAsync(cancellationToken);
         }
         // After any failure, the history recorded so far is still worth checking. Print the cause for diagnosis.
         catch (Exception e) when (e is not UsageException && !cancellationToken.IsCancellationRequested)
         {
             _output.WriteLine(e);
-            return e.Message.Split('\n')[0];
+            return new(e is TimeoutException or KvException { IsTransient: true }
+                ? ShortfallKind.Unavailable : ShortfallKind.Error, e.Message.Split('\n')[0].TrimEnd(':'));
         }
     }
 
-    /// <returns>The problem that prevented the workload from finishing, or null.</returns>
-    private async Task<string?> WorkAsync(ProcessCluster cluster, LeaderFinder leaders, ClusterClient control,
-        RecordingClientPool actors, CancellationToken cancellationToken)
+    private async Task<Shortfall?> LoadNewClusterAsync(CancellationToken cancellationToken)
+    {
+        await using var cluster = await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken);
+        await using var leaders = new LeaderFinder(cluster);
+        await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
+        await using var actors =
+            new RecordingClientPool(options => new(cluster, cluster.Endpoints, options), _recorder, _options);
+        _groups = await GroupsAsync(cluster, cancellationToken);
+        return await WorkAsync(cluster, control, actors,
+                () => RunLoadWithFaultsAsync(cluster, leaders, control, actors, cancellationToken), cancellationToken)
+            ?? EndedByItself(cluster)
+            ?? Shortfall.Of(ShortfallKind.Error, await ReplicaHashCheck.DifferenceAsync(leaders, _options.Nodes));
+    }
+
+    private async Task<Shortfall?> LoadRunningStoreAsync(IRunningStore store, CancellationToken cancellationToken)
+    {
+        await using var control = new ClusterClient(store.CreateClient(new()));
+        await using var actors = new RecordingClientPool(options => new(store.CreateClient(options())), _recorder,
+            _options);
+        await Task.WhenAll(actors.Connections.Select(client => store.WarmUpAsync(client, cancellationToken)));
+        return await WorkAsync(null, control, actors, () => RunLoadAsync(actors, cancellationToken), cancellationToken);
+    }
+
+    private async Task<Shortfall?> WorkAsync(ProcessCluster? cluster, ClusterClient control, RecordingClientPool actors,
+        Func<Task<Shortfall?>> runLoad, CancellationToken cancellationToken)
     {
         var site = new WorkloadContext(control, _recorder, _options.Directory, cluster, _faults, _options.Seed);
         using var finished = new CancellationTokenSource();
@@ -96,11 +124,11 @@ internal sealed class JepsenRun
         try
         {
             await _workload.PrepareAsync(site, cancellationToken);
-            var problem = await RunLoadWithFaultsAsync(cluster, leaders, control, actors, cancellationToken);
+            var problem = await runLoad();
             cancellationToken.ThrowIfCancellationRequested();
             if (problem is not null) return problem;
-            return await _workload.FinishAsync(actors.First)
-                ? null : "the final reads were not answered";
+            return await _workload.FinishAsync(actors.First).WaitAsync(cancellationToken)
+                ? null : new(ShortfallKind.Unavailable, "the final reads were not answered");
         }
         finally
         {
@@ -118,8 +146,28 @@ internal sealed class JepsenRun
             _workload.Keyspace);
     }
 
+    private async Task<Shortfall?> RunLoadAsync(RecordingClientPool actors, CancellationToken cancellationToken)
+    {
+        using var load = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _recorder.Begin();
+        var working = actors.RunAsync(_workload, load.Token);
+        var showing = Progress.ShowAsync(_recorder, _faults, _output, load.Token);
+        await WaitForEndAsync(working, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await load.CancelAsync();
+        await Task.WhenAll(working, showing);
+        return null;
+    }
+
+    // Extends the run if necessary, because the first fault or the first success may be slow on a busy machine.
+    private async Task WaitForEndAsync(Task background, CancellationToken cancellationToken)
+    {
+        await Task.Delay(_options.Time, cancellationToken);
+        for (var extra = TimeSpan.Zero; NeedsMoreTime(extra) && !background.IsFaulted; extra += ExtraTimeStep)
+            await Task.Delay(ExtraTimeStep, cancellationToken);
+    }
+
     // Runs the load under faults, and then heals the cluster while the load continues.
-    private async Task<string?> RunLoadWithFaultsAsync(ProcessCluster cluster, LeaderFinder leaders,
+    private async Task<Shortfall?> RunLoadWithFaultsAsync(ProcessCluster cluster, LeaderFinder leaders,
         ClusterClient control,
         RecordingClientPool actors, CancellationToken cancellationToken)
     {
@@ -136,14 +184,11 @@ internal sealed class JepsenRun
                     new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token)
                 {
                     KeepsHistory = _workload.NeedsHistory, PickCut = _workload.PickCut,
-                    PacesKills = _nemeses.Exists(n => n is UpgradeNemesis),
+                    PacesKills = _options.PacesKills || _nemeses.Exists(n => n is UpgradeNemesis),
                 })));
         try
         {
-            await Task.Delay(_options.Time, cancellationToken);
-            // Extend the run if necessary, because a nemesis may be slow to inject its first fault on a busy machine.
-            for (var extra = TimeSpan.Zero; NeedsMoreTime(extra) && !striking.IsFaulted; extra += ExtraTimeStep)
-                await Task.Delay(ExtraTimeStep, cancellationToken);
+            await WaitForEndAsync(striking, cancellationToken);
             await storm.CancelAsync();
             await striking;
             cluster.Heal();
@@ -188,7 +233,8 @@ internal sealed class JepsenRun
         return variables;
     }
 
-    private RunResult Judge(string? problem, CancellationToken cancellationToken)
+    private (RunResult, HistoryCheckResult) Judge(Shortfall? problem, string? overload,
+        CancellationToken cancellationToken)
     {
         var history = Path.Combine(_options.Directory, "history.jsonl");
         var entries = _recorder.Entries();
@@ -196,52 +242,65 @@ internal sealed class JepsenRun
         var judgement = _options.Workload.Judge(history, cancellationToken);
         var recovery = _options.Workload.CallsWaitForOthers
             ? RecoveryTimes.None : RecoveryTimes.Of(_faults.All(), entries, _groups);
-        var (verdict, reason) = (judgement.Verdict, problem);
+        var verdict = judgement.Verdict;
         // A violation in the history always determines the verdict. A valid history passes only if the run had no other
         // problem.
-        if (verdict == Verdict.Linearizable && (Shortfall(problem, entries) ?? recovery.Problem) is { } shortfall)
-            (verdict, reason) = (Verdict.Unknown, shortfall);
-        var result = new RunResult(verdict, reason, judgement.Text)
+        if (verdict == Verdict.Linearizable)
         {
+            problem ??= Untested(entries) ?? Shortfall.Of(ShortfallKind.Unavailable, recovery.Problem);
+            if (problem is not null) verdict = Verdict.Unknown;
+        }
+        var result = new RunResult(verdict, problem?.Reason, judgement.Text)
+        {
+            Explanation = verdict == Verdict.Unknown
+                ? (problem ?? Shortfall.OfChecker(judgement.Drawn.Unresolved)).Explain(overload, entries) : null,
             Entries = entries,
             Faults = _faults.All(),
             Skipped = _skipped,
             Failover = FailoverTimes.Of(_faults.All(), entries, _groups),
             Recovery = recovery,
         };
-        Report.Write(_options, result, judgement, _output);
-        if (verdict == Verdict.Linearizable) WipeData();
-        return result;
+        return (result, judgement);
     }
 
-    private string? Shortfall(string? problem, IReadOnlyList<Entry> entries)
+    private Shortfall? Untested(IReadOnlyList<Entry> entries)
     {
-        if (problem is not null) return problem;
-        if (!entries.Any(e => e.Outcome == Outcome.Completed)) return "no operation succeeded";
-        if (NeverDone(entries) is { } never) return $"no {never} succeeded";
-        if (_nemeses.Count == 0 && _skipped.Count > 0) return "no fault could be injected";
-        if (_nemeses.Find(n => n.IsUnfinished) is { } unfinished) return $"{unfinished.Name} did not finish in time";
-        return Idle() is { } idle ? $"{idle.Name} injected no fault; the run was too short" : null;
+        if (!entries.Any(e => e.Outcome == Outcome.Completed))
+            return new(ShortfallKind.Unavailable, "no operation succeeded");
+        if ((NeverDone(entries) ?? MissingOperation()) is { } never)
+            return new(ShortfallKind.Unavailable, $"no {never} succeeded");
+        if (_nemeses.Count == 0 && _skipped.Count > 0)
+            return new(ShortfallKind.FaultsUnavailable, "no fault could be injected");
+        if (_nemeses.Find(n => n.IsUnfinished) is { } unfinished)
+            return new(ShortfallKind.TooShort, $"{unfinished.Name} did not finish in time");
+        return Idle() is { } idle
+            ? new(ShortfallKind.TooShort, $"{idle.Name} injected no fault; the run was too short") : null;
     }
+
+    private string? MissingOperation() => _options.RequiredOperations.FirstOrDefault(
+        required => !_recorder.Entries().Any(e => e.Op == required && e.Outcome == Outcome.Completed));
 
     private static string? NeverDone(IEnumerable<Entry> entries) =>
         entries.GroupBy(e => (e.Workload, e.Op)).FirstOrDefault(
             kind => kind.Count() >= TriedMin && kind.All(e => e.Outcome != Outcome.Completed))?.Key.Op;
 
-    private bool NeedsMoreTime(TimeSpan extra) => (Idle() is not null && extra < ExtraTimeMax)
+    private bool NeedsMoreTime(TimeSpan extra) =>
+        (extra < ExtraTimeMax && (Idle() is not null || MissingOperation() is not null
+            || _recorder.Count(Outcome.Completed) < _options.WantedOperations))
         || (_nemeses.Exists(n => n.IsUnfinished) && extra < SequenceTimeMax);
 
     private INemesis? Idle() => _nemeses.FirstOrDefault(n => _faults.All().All(f => f.Nemesis != n.Name));
 
     // Deletes the nodes' data after a passing run, but keeps their logs.
-    private void WipeData()
+    private static void WipeData(string directory)
     {
-        foreach (var home in Directory.EnumerateDirectories(_options.Directory, "node-*"))
+        foreach (var home in Directory.EnumerateDirectories(directory, "node-*"))
             foreach (var data in Directory.EnumerateDirectories(home)) Directory.Delete(data, recursive: true);
     }
 
-    private static string? EndedByItself(ProcessCluster cluster) =>
+    private static Shortfall? EndedByItself(ProcessCluster cluster) =>
         cluster.Nodes.FirstOrDefault(n => n.UnexpectedExitCodes.Count > 0) is { } node
-            ? $"node {node.Id} exited unexpectedly with code {node.UnexpectedExitCodes[0]}: see node-{node.Id}/log"
+            ? new(ShortfallKind.Error,
+                $"node {node.Id} exited unexpectedly with code {node.UnexpectedExitCodes[0]}: see node-{node.Id}/log")
             : null;
 }

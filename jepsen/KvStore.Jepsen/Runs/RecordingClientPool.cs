@@ -16,24 +16,26 @@ internal sealed class RecordingClientPool : IAsyncDisposable
     private readonly List<ClusterClient> _clients = [];
     private readonly List<RecordingClient> _actors = [];
 
-    public RecordingClientPool(ProcessCluster cluster, Recorder recorder, int count, int seed)
+    /// <param name="connect">Creates a client from a source of options that have only their timeouts set.</param>
+    public RecordingClientPool(Func<Func<KvClientOptions>, ClusterClient> connect, Recorder recorder, RunOptions run)
     {
-        for (var n = 0; n < count; n++)
+        var habits = new ClientHabits(run.Rate) { ReadsStale = run.ReadsStale };
+        for (var n = 0; n < run.Clients; n++)
         {
             var role = n % ReaderOf == ReaderOf - 1 ? RecordingClientRole.Reader : RecordingClientRole.Writer;
-            var client =
-                new ClusterClient(cluster, cluster.Endpoints,
-                    () => new KvClientOptions
-                    {
-                        Timeout = OperationTimeout,
-                        AttemptTimeout = role == RecordingClientRole.Reader ? OperationTimeout : TimeLimit,
-                    });
+            var client = connect(() => new KvClientOptions
+            {
+                Timeout = OperationTimeout,
+                AttemptTimeout = role == RecordingClientRole.Reader ? OperationTimeout : TimeLimit,
+            });
             _clients.Add(client);
-            _actors.Add(new RecordingClient(role, client, recorder, new Random(unchecked((seed * 1_000_003) + n))));
+            _actors.Add(new(role, client, recorder, new Random(unchecked((run.Seed * 1_000_003) + n)), habits));
         }
     }
 
     public RecordingClient First => _actors[0];
+
+    public IEnumerable<KvClient> Connections => _clients.Select(client => client.Current);
 
     /// <summary>Runs the workload until it is stopped, and waits for the operations that are in flight.</summary>
     public Task RunAsync(IWorkload workload, CancellationToken stop) =>

@@ -17,7 +17,20 @@ internal sealed record RunOptions
     public required string Directory { get; init; }
     /// <summary>The arguments of the <c>run</c> command, which the report repeats.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
+    /// <summary>The server program of the nodes, or empty if <see cref="Store"/> is set.</summary>
     public required string Server { get; init; }
+    /// <summary>A running store to use instead of a new cluster, or null. Such a run has no nemeses.</summary>
+    public IRunningStore? Store { get; init; }
+    /// <summary>The most operations per second over all clients, or null for no limit.</summary>
+    public int? Rate { get; init; }
+    /// <inheritdoc cref="Recording.ClientHabits.ReadsStale"/>
+    public bool ReadsStale { get; init; }
+    /// <inheritdoc cref="NemesisContext.PacesKills"/>
+    public bool PacesKills { get; init; }
+    /// <summary>The operations that must succeed at least once. The run is extended until they have.</summary>
+    public IReadOnlyList<string> RequiredOperations { get; init; } = [];
+    /// <summary>The number of completed operations up to which a slow run is extended.</summary>
+    public int WantedOperations { get; init; }
     /// <inheritdoc cref="Processes.ClusterOptions.Kvctl"/>
     public string? Kvctl { get; init; }
     /// <summary>The name of a planted bug to enable in the nodes, or null.</summary>

@@ -12,6 +12,9 @@ namespace KvStore.Jepsen.Runs;
 /// <param name="Evidence">The checker's findings as text.</param>
 internal sealed record RunResult(Verdict Verdict, string? Reason, string Evidence)
 {
+    /// <summary>The cause of <see cref="Verdict.Unknown"/> and its remedy, or null for another verdict.</summary>
+    public string? Explanation { get; init; }
+
     public IReadOnlyList<Entry> Entries { get; init; } = [];
 
     public IReadOnlyList<Fault> Faults { get; init; } = [];

@@ -74,7 +74,8 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     private async Task WriteAsync(RecordingClient actor, string key, string? found, KvFence fence)
     {
         var value = LockHistory.Next(found, fence.Token);
-        var request = new JsonObject { ["lock"] = fence.Lock, ["token"] = fence.Token, ["value"] = value };
+        // The fence's own name has a suffix in a keyspace with its own locks, and would then match no acquisition.
+        var request = new JsonObject { ["lock"] = LockOf(key), ["token"] = fence.Token, ["value"] = value };
         await actor.WriteAsync(key, LockHistory.Write, request, async client =>
             (await client.PutAsync(key, value, new KvWriteOptions { Fence = fencing == Fencing.On ? fence : null }))
                 .Revision);

@@ -9,6 +9,7 @@ internal static class RegisterOperations
 {
     private static readonly KvReadOptions Quorum = new() { Consistency = KvConsistency.Quorum };
     private static readonly KvReadOptions Follower = new() { Consistency = KvConsistency.Follower };
+    private static readonly KvReadOptions Stale = new() { Consistency = KvConsistency.Stale };
 
     /// <summary>
     /// Reads a key with a random linearizable consistency level, usually the default. Read-only clients always use the
@@ -19,6 +20,7 @@ internal static class RegisterOperations
     {
         var options = actor.Random.Next(10) switch
         {
+            _ when actor.ReadsStale => Stale,
             _ when actor.Role == RecordingClientRole.Reader => null,
             0 => Quorum,
             <= 2 => Follower,

@@ -40,8 +40,7 @@ internal static class WorkloadList
     [
         new("register", "puts, gets and deletes on a few keys", () =>
             new RegisterWorkload(), HistoryCheckResult.ByChecker),
-        new("cas", "compare-and-swaps, puts and gets on a few keys", () =>
-            new CasWorkload(), HistoryCheckResult.ByChecker),
+        BasicWorkloads.Cas,
         new("counter", "increments and gets of a few counters", () => new CounterWorkload(), CounterHistory.Judge),
         new("bank", "transactional transfers between accounts, and atomic reads of all accounts",
             () => new BankWorkload(), HistoryCheckResult.ByChecker),
@@ -49,8 +48,7 @@ internal static class WorkloadList
             () => new AppendWorkload(), HistoryCheckResult.ByChecker),
         new("cross-bank", "transfers across ranges, and snapshots that must have the exact total",
             () => new CrossBankWorkload(), BankHistory.Judge),
-        new("cross-append", "appends to lists across ranges, mixed with snapshots and plain gets and puts",
-            () => new CrossAppendWorkload(), HistoryCheckResult.ByListAppend),
+        BasicWorkloads.CrossAppend,
         new("hot-keys", "concurrent transactions of each client that increment the same two keys",
             () => new HotKeyWorkload(), HotKeyHistory.Judge),
         new("write-skew", "transactions that read flags in all ranges and change one of them",
@@ -104,16 +102,8 @@ internal static class WorkloadList
         {
             SupportsTls = false,
         },
-        new("lease", "leases with keys in all groups, which must not expire early or leave keys behind",
-            () => new LeaseWorkload(), LeaseHistory.Judge)
-        {
-            CallsWaitForOthers = true,
-        },
-        new("lock", "critical sections with fenced writes, half of them paused beyond the lease",
-            () => new LockWorkload(Fencing.On), LockHistory.Judge)
-        {
-            CallsWaitForOthers = true,
-        },
+        BasicWorkloads.Lease,
+        BasicWorkloads.Lock,
         new("election",
             "leader elections, proclamations and queries of the current leader", () => new ElectionWorkload(),
             ElectionHistory.Judge)
@@ -141,7 +131,7 @@ internal static class WorkloadList
                 $"--workload {name}: there is no such workload; expected one of "
                 + $"{string.Join(", ", All.Concat(Demonstrations).Select(w => w.Name))}");
 
-    private static WorkloadKind Combine(WorkloadKind first, WorkloadKind second) =>
+    public static WorkloadKind Combine(WorkloadKind first, WorkloadKind second) =>
         first.Name.Split('+').Contains(second.Name)
             ? throw new UsageException($"--workload: {second.Name} is named twice")
             : first with

@@ -77,7 +77,7 @@ internal sealed class ShellSession(ParseResult started, CliConsole console) : ID
     {
         if (Examples.IsHelp(parsed)) return;
         var command = parsed.CommandResult;
-        if (Kvctl.PathOf(command.Command, ProgramName.Usual).Split(' ') is [_, "shell" or "local", ..]
+        if (Kvctl.PathOf(command.Command, ProgramName.Usual).Split(' ') is [_, "shell" or "local" or "check", ..]
             || command.Children.Any(child => child is ArgumentResult { Argument.Name: "COMMAND", Tokens.Count: > 0 }))
             throw new CommandException(ExitCode.Usage,
                 "kvctl shell cannot start processes or another shell; run this command outside the shell");

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Local;
 
-/// <summary>Finds the server that `local up` starts, which is either a native executable or a .NET assembly.</summary>
+/// <summary>Finds the server and the fault runner, each of which is an executable or a .NET assembly.</summary>
 internal static class ServerBinary
 {
     /// <summary>
@@ -11,7 +11,7 @@ internal static class ServerBinary
     /// </summary>
     public const string Variable = "KVSTORE_SERVER";
     private const string Name = "KvStore.Server";
-    private const string Dll = Name + ".dll";
+    private const string FaultRunner = "KvStore.Jepsen";
     /// <summary>The exit code of the .NET host if a runtime is missing. Unix keeps only its lowest byte.</summary>
     private const int FrameworkMissing = unchecked((int)0x80008096);
     private static readonly string[] Suffixes = ["", ".exe"];
@@ -23,21 +23,32 @@ internal static class ServerBinary
             return File.Exists(given)
                 ? Path.GetFullPath(given)
                 : throw new CommandException(ExitCode.Error, $"{Variable} is {given}, but there is no such file");
-        return Folders(AppContext.BaseDirectory)
-            .SelectMany(folder => Executables(folder, Name).Prepend(Path.Combine(folder, Dll)))
-            .FirstOrDefault(File.Exists)
+        return Find(Name, packaged: "server", sources: "src")
             ?? throw new CommandException(ExitCode.Error,
                 $"{Name} was not found beside kvctl; set {Variable} to its path, or install both programs with: "
                 + "dotnet tool install --global kvctl");
     }
 
-    /// <summary>Returns the command line that starts the server.</summary>
-    public static string[] CommandOf(string server) =>
-        server.EndsWith(".dll", StringComparison.Ordinal) ? [DotnetHost(), server] : [server];
+    /// <exception cref="CommandException">The fault runner was not found.</exception>
+    public static string FindFaultRunner() => Find(FaultRunner, packaged: "check", sources: "jepsen")
+        ?? throw new CommandException(ExitCode.Error,
+            $"{FaultRunner} was not found beside kvctl; use the kvctl of the release archive or of the .NET tool, or "
+            + "run tools/kvctl check in a checkout");
+
+    /// <summary>Returns the command line that starts a program.</summary>
+    public static string[] CommandOf(string program) =>
+        program.EndsWith(".dll", StringComparison.Ordinal) ? [DotnetHost(), program] : [program];
 
     /// <summary>Explains an exit code whose cause is not in the last line of the log, or returns null.</summary>
     public static string? CauseOf(int exitCode) => exitCode is FrameworkMissing or (FrameworkMissing & 0xFF)
         ? "the server needs the ASP.NET Core 10 runtime; install that runtime or the .NET 10 SDK" : null;
+
+    /// <param name="packaged">The program's folder in the .NET tool.</param>
+    /// <param name="sources">The folder of a checkout that contains the program's project.</param>
+    private static string? Find(string name, string packaged, string sources) =>
+        Folders(AppContext.BaseDirectory, name, packaged, sources)
+            .SelectMany(folder => Executables(folder, name).Prepend(Path.Combine(folder, name + ".dll")))
+            .FirstOrDefault(File.Exists);
 
     /// <summary>
     /// Prefers the .NET installation that runs kvctl, which need not be on the PATH, if it also has ASP.NET Core.
@@ -54,19 +65,19 @@ internal static class ServerBinary
     /// Returns the directories to search: first the installation directories next to kvctl, and then the build output
     /// of the repository in which kvctl was built, starting with the same build configuration.
     /// </summary>
-    private static IEnumerable<string> Folders(string directory)
+    private static IEnumerable<string> Folders(string directory, string name, string packaged, string sources)
     {
         yield return directory;
-        yield return Path.Combine(directory, "server");
-        yield return Path.Combine(directory, "..", "server");
-        yield return Path.Combine(directory, "..", Name);
+        yield return Path.Combine(directory, packaged);
+        yield return Path.Combine(directory, "..", packaged);
+        yield return Path.Combine(directory, "..", name);
         var parts = directory.Split(Path.DirectorySeparatorChar);
         var configuration = Array.IndexOf(parts, "Release") >= 0 ? "Release" : "Debug";
         for (var at = new DirectoryInfo(directory); at is not null; at = at.Parent)
         {
             if (!File.Exists(Path.Combine(at.FullName, "KvStore.sln"))) continue;
             foreach (var c in (string[])[configuration, "Release", "Debug"])
-                yield return Path.Combine(at.FullName, "src", Name, "bin", c, "net10.0");
+                yield return Path.Combine(at.FullName, sources, name, "bin", c, "net10.0");
         }
     }
 }

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Starts three encrypted nodes, fills them, kills them, and backs them up. Linux then opens their data and the backup.
+# Before that, kvctl check tests a temporary cluster.
 # It must run in a network namespace of its own.
 # usage: cluster.sh portable|wine KVCTL
 set -euo pipefail
 . "$(dirname "$0")/../../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
+. "$root/tests/scripts/support/checks.sh"
 platform=$1 program=$2 subject=$1
 # A group's index takes its first huge page at about 32,000 keys.
 if [ "${KV_TEST_SIZE:-}" = full ]; then keys=200000 killed="1 2 3"; else keys=40000 killed=1; fi
@@ -40,10 +42,15 @@ if [ "$platform" = wine ]; then
   # Without these overrides, Wine would try to download Mono and Gecko.
   WINEDLLOVERRIDES=mscoree,mshtml='' winecfg -v win10 >"$home/wine.log" 2>&1
 else
-  tested=(env KVSTORE_PLATFORM=portable "$program") backups='my backups/first' options=(--secure)
+  tested=(env KVSTORE_PLATFORM=portable TMPDIR="$home" "$program") backups='my backups/first' options=(--secure)
   holder=(sh -c 'echo $KVCTL_LOCK; exit 9')
   trap clean_up EXIT
 fi
+
+check_passes
+[ "$platform" != wine ] || grep -q '^Left out: pause' out || fail "the check does not name the fault that it left out"
+[ "${KV_TEST_SIZE:-}" != full ] || check_finds_stale_reads
+[ -z "$(find "${WINEPREFIX:-$home}" -name 'kvstore-check-*')" ] || fail "the check has left its directory behind"
 
 head -c 32 /dev/urandom | base64 >master.key
 up --encryption-key-file master.key "${options[@]}"

@@ -103,10 +103,10 @@ internal sealed class CrossAppendWorkload : IWorkload
             foreach (var key in keys)
             {
                 var list = (await tx.GetAsync(key))?.ValueText;
-                reads.Add(new JsonArray(key, list));
+                reads.Add((JsonNode)new JsonArray(key, list));
                 if (puts.Count == writes) continue;
                 tx.Put(key, Appended(list, element));
-                puts.Add(new JsonArray("put", key, Appended(list, element)));
+                puts.Add((JsonNode)new JsonArray("put", key, Appended(list, element)));
             }
 
             return (JsonNode?)Committed(new string?[writes]);

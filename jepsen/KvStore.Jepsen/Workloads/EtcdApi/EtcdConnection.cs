@@ -5,20 +5,28 @@ using KvStore.Etcd.V3;
 namespace KvStore.Jepsen.Workloads.EtcdApi;
 
 /// <summary>The channels of one sequential client, which calls one node at a time and never retries a call.</summary>
-internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random random) : IDisposable
+internal sealed class EtcdConnection(GrpcChannel[] channels, Random random) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromMilliseconds(100);
 
-    private readonly GrpcChannel[] _channels = [.. endpoints.Select(Open)];
-    private int _node = random.Next(endpoints.Count);
+    private int _node = random.Next(channels.Length);
+
+    /// <summary>Connects to nodes without TLS.</summary>
+    public EtcdConnection(IReadOnlyList<string> endpoints, Random random)
+        : this(endpoints.Select(Open).ToArray(), random)
+    {
+    }
 
     /// <summary>Null if any node may receive a request.</summary>
     public FollowerRouting? Routing { get; init; }
 
-    /// <summary>An etcd keyspace has one range, so any key selects its leader.</summary>
-    public KV.KVClient Kv => new(_channels[Routing?.AvoidLeader(_node, key: "") ?? _node]);
+    /// <summary>Adds a user's credentials to the calls of <see cref="Kv"/>.</summary>
+    public Func<GrpcChannel, CallInvoker> Authenticate { get; init; } = channel => channel.CreateCallInvoker();
 
-    public Watch.WatchClient Watches => new(_channels[_node]);
+    /// <summary>An etcd keyspace has one range, so any key selects its leader.</summary>
+    public KV.KVClient Kv => new(Authenticate(channels[Routing?.AvoidLeader(_node, key: "") ?? _node]));
+
+    public Watch.WatchClient Watches => new(channels[_node]);
 
     /// <summary>Whether the last call has failed.</summary>
     public bool HasFailed { get; private set; }
@@ -32,13 +40,24 @@ internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random ran
     public bool Record(bool isAnswered)
     {
         HasFailed = !isAnswered;
-        if (HasFailed || random.Next(30) == 0) _node = (_node + random.Next(1, _channels.Length)) % _channels.Length;
+        if (HasFailed || random.Next(30) == 0) _node = (_node + random.Next(1, channels.Length)) % channels.Length;
         return isAnswered;
+    }
+
+    /// <summary>
+    /// Pauses after a failed read, before the caller retries. Unlike SDK calls, these calls fail immediately while a
+    /// node or its connection is still recovering.
+    /// </summary>
+    public async Task<bool> PauseUnlessAnsweredAsync(Task<bool> read)
+    {
+        if (Record(await read)) return true;
+        await Task.Delay(TimeSpan.FromSeconds(1));
+        return false;
     }
 
     public void Dispose()
     {
-        foreach (var channel in _channels) channel.Dispose();
+        foreach (var channel in channels) channel.Dispose();
     }
 
     /// <summary>Opens a channel that reconnects quickly and repeats no call.</summary>

@@ -7,7 +7,8 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads.EtcdApi;
 
 /// <summary>Gets, puts and compare-and-swap transactions on a few keys. Every value is written once.</summary>
-internal sealed class EtcdRegisters
+/// <param name="prefix">The start of all keys in the store, which the history omits.</param>
+internal sealed class EtcdRegisters(string prefix = "")
 {
     private readonly RotatingKeys _keys = new("etcd", 4, TimeSpan.FromSeconds(10));
     /// <summary>
@@ -17,13 +18,15 @@ internal sealed class EtcdRegisters
     private readonly ConcurrentDictionary<string, string?> _guesses = new();
     private int _values;
 
-    public IReadOnlyList<string> UsedKeys => _keys.Used;
+    /// <summary>Performs the final reads of all keys, and returns whether they succeeded.</summary>
+    public Task<bool> ReadAllAsync(RecordingClient actor, EtcdConnection etcd) =>
+        FinalReads.AllAsync(_keys.Used, key => etcd.PauseUnlessAnsweredAsync(GetAsync(actor, etcd, key)));
 
     public Task<bool> GetAsync(RecordingClient actor, EtcdConnection etcd, string? key = null)
     {
         key ??= _keys.Pick(actor.Random);
         return actor.ReadAsync(key, "get", async _ =>
-            _guesses[key] = ValueOf(await etcd.Kv.RangeAsync(Get(key), EtcdConnection.Limited())));
+            _guesses[key] = ValueOf(await etcd.Kv.RangeAsync(Get(key, actor.ReadsStale), EtcdConnection.Limited())));
     }
 
     public Task<bool> PutAsync(RecordingClient actor, EtcdConnection etcd)
@@ -44,7 +47,7 @@ internal sealed class EtcdRegisters
         var guard = expected is null
             ? new Compare { Target = Compare.Types.CompareTarget.Mod, ModRevision = 0 }
             : new Compare { Target = Compare.Types.CompareTarget.Value, Value = ByteString.CopyFromUtf8(expected) };
-        guard.Key = ByteString.CopyFromUtf8(key);
+        guard.Key = Stored(key);
         var request = new TxnRequest
         {
             Compare = { guard }, Success = { new RequestOp { RequestPut = Put(key, value) } },
@@ -60,10 +63,12 @@ internal sealed class EtcdRegisters
 
     private string NewValue() => $"v{Interlocked.Increment(ref _values)}";
 
-    private static RangeRequest Get(string key) => new() { Key = ByteString.CopyFromUtf8(key) };
+    private ByteString Stored(string key) => ByteString.CopyFromUtf8(prefix + key);
 
-    private static PutRequest Put(string key, string value) =>
-        new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) };
+    private RangeRequest Get(string key, bool isStale = false) => new() { Key = Stored(key), Serializable = isStale };
+
+    private PutRequest Put(string key, string value) =>
+        new() { Key = Stored(key), Value = ByteString.CopyFromUtf8(value) };
 
     private static string? ValueOf(RangeResponse response) => response.Kvs.SingleOrDefault()?.Value.ToStringUtf8();
 }

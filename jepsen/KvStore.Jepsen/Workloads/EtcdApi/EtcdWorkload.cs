@@ -65,18 +65,8 @@ internal sealed class EtcdWorkload : IWorkload
     public async Task<bool> FinishAsync(RecordingClient actor)
     {
         var etcd = ConnectionOf(actor);
-        return await FinalReads.AllAsync(_registers.UsedKeys,
-                key => AttemptAsync(_registers.GetAsync(actor, etcd, key)))
-            && await FinalReads.RepeatAsync(() => AttemptAsync(_feed!.ReadWholeAsync(actor, etcd)));
-
-        // Pauses after a failed read, before the caller retries. Unlike SDK calls, these calls fail immediately while a
-        // node or its connection is still recovering.
-        async Task<bool> AttemptAsync(Task<bool> read)
-        {
-            if (etcd.Record(await read)) return true;
-            await Task.Delay(TimeSpan.FromSeconds(1));
-            return false;
-        }
+        return await _registers.ReadAllAsync(actor, etcd)
+            && await FinalReads.RepeatAsync(() => etcd.PauseUnlessAnsweredAsync(_feed!.ReadWholeAsync(actor, etcd)));
     }
 
     public Task CleanUpAsync()

@@ -1,0 +1,39 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using KvStore.Shared.Checks;
+
+namespace KvStore.Jepsen.Checks;
+
+/// <summary>
+/// Serves one request of kvctl over the standard streams. The end of standard input means that kvctl was interrupted or
+/// killed, so the check then stops and cleans up.
+/// </summary>
+internal static class KvctlSession
+{
+    /// <returns>The exit code, which is 0 whenever there is a response.</returns>
+    public static async Task<int> ServeAsync(CancellationToken cancellationToken)
+    {
+        // In its own session, this process survives a signal to kvctl's process group, and can clean up.
+        if (!OperatingSystem.IsWindows()) _ = StartSession();
+        // Neither is disposed, because the thread that uses them may run until the process exits.
+        var input = new StreamReader(Console.OpenStandardInput(), Encoding.UTF8);
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (input.ReadLine() is not { } line) return 1;
+        new Thread(() =>
+        {
+            input.ReadToEnd();
+            stop.Cancel();
+        }) { IsBackground = true }.Start();
+        await using var errors = new StreamWriter(Console.OpenStandardError()) { AutoFlush = true };
+        var request = JsonSerializer.Deserialize(line, CheckJson.Default.CheckRequest)!;
+        var response = await new InstalledCheck(request, TextWriter.Synchronized(errors)).RunAsync(stop.Token);
+        await using var output = Console.OpenStandardOutput();
+        JsonSerializer.Serialize(output, response, CheckJson.Default.CheckResponse);
+        return 0;
+    }
+
+    [DllImport("libc", EntryPoint = "setsid")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int StartSession();
+}

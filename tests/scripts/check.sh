@@ -1,0 +1,180 @@
+#!/usr/bin/env bash
+# Runs the kvctl check of the release archive as an unprivileged user in an empty directory: on a temporary cluster, on
+# a running cluster with TLS and a password, and on etcd. KV_TEST_SIZE=full adds the .NET tool and further cases.
+# platforms.sh covers the portable mode and Windows.
+# usage: check.sh [DIRECTORY [CASE...]]    tests the programs that are installed in the directory
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
+. "$root/tests/scripts/support/building.sh"
+. "$root/tests/scripts/support/checks.sh"
+[ -z "${KV_CPU:-}" ] || { echo "skipped check: KV_CPU is set"; exit 0; }
+claim_cluster
+home=$directory installed=${1:-$directory/installed}
+export KVSTORE_WalSegmentMebibytes=8
+unset KVSTORE_SERVER KVCTL_COMMAND KVCTL_ENDPOINTS
+admin() { "$installed/kvctl" --profile "$home/cluster/profile.json" --timeout 60s "$@" 2>"$home/admin.err"; }
+cluster() { quietly "$installed/kvctl" local "$@" --directory "$home/cluster"; }
+diagnose() { tail -n 40 out err "$home/admin.err"; }
+clean_up() {
+  jobs -p | xargs -r kill 2>/dev/null || true
+  [ ! -d "$home/cluster" ] || "$installed/kvctl" local down --directory "$home/cluster" >/dev/null 2>&1 || true
+  wait
+  rm -rf "$home"
+}
+trap clean_up EXIT
+chmod 755 "$home"
+mkdir -m 777 "$home/work" "$home/tmp"
+cd "$home/work"
+
+as_user=(env --default-signal=INT HOME="$home/work" TMPDIR="$home/tmp")
+[ "$(id -u)" -ne 0 ] || as_user+=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+if [ $# -eq 0 ]; then
+  pack_once "$home"
+  mkdir "$installed"
+  tar xzf "$feed"/kvstore-*-linux-*.tar.gz -C "$installed" --strip-components=1
+fi
+tested=("${as_user[@]}" "$installed/kvctl")
+# No program of a native archive may look for a .NET installation.
+[ -f "$installed/kvctl.dll" ] || [ -d "$installed/.store" ] || tested=(env DOTNET_ROOT="$home/tmp" "${tested[@]}")
+
+# Every process of a check inherits its TMPDIR.
+processes() { grep -lszx "TMPDIR=$home/tmp" /proc/[0-9]*/environ | cut -d/ -f3 || true; }
+left_nothing() { [ -z "$(processes)" ] && ! compgen -G "$home/tmp/kvstore-check-*"; }
+# start OPTION...: starts a check in the background, sets pid, and waits until operations have completed.
+start() {
+  : >err
+  "${tested[@]}" check "$@" >out 2>err & pid=$!
+  within 300 grep -Eq ' [1-9][0-9]* done' err
+}
+finishes_with() { local code=0; wait "$pid" || code=$?; same "$code" "$1" "the exit code"; }
+runner() { pgrep -P "$pid"; }
+
+test_temporary() {
+  check_passes
+  left_nothing || fail "the check has left processes or data behind"
+  same "$(ls -A "$home/tmp" .)" "$(printf '.:\nerr\nout\n\n%s:' "$home/tmp")" "the remaining files"
+  check_finds_stale_reads
+}
+
+test_usage() {
+  exits_with 2 "${tested[@]}" check --etcd
+  exits_with 2 "${tested[@]}" check --endpoints ''
+  exits_with 2 "${tested[@]}" check --time 24h
+  exits_with 2 "${tested[@]}" check --report missing/report.html
+  grep -q 'the report cannot be written' err || fail "the error does not name the report"
+}
+
+test_killed() {
+  start --time 10m
+  kill -KILL "$pid" "$(runner)"
+  finishes_with 137
+  within 120 left_nothing
+}
+
+test_interrupted() {
+  start --time 10m
+  kill -INT "$pid"
+  wait "$pid" && fail "an interrupted check succeeded"
+  within 120 left_nothing
+  start --time 10m
+  kill -KILL "$(runner)"
+  finishes_with 1
+  within 120 left_nothing
+}
+
+contents() { admin keyspace list | cut -f 1; for each in default etcd; do admin export '' --keyspace $each; done; admin locks; }
+is_unchanged() { [ "$(contents)" = "$before" ]; }
+
+test_running() {
+  local signed_in keyspace leader gap
+  cluster up --secure --base-port "$base_port"
+  echo 'open sesame' >password
+  quietly admin user init kvctl
+  quietly admin user add operator --role admin --with-password <password
+  quietly admin put a/cas/0-0 kept
+  install -m 644 "$home/cluster/certs/ca.crt" ca.crt
+  signed_in=(--endpoints "127.0.0.1:$base_port,$((base_port + 1)),$((base_port + 2))" --ca ca.crt --user operator
+    --password-file password --timeout 60s)
+  before=$(contents)
+
+  # A follower is paused while the leader is killed, so that the gap has a known minimum even on a busy machine.
+  start "${signed_in[@]}" --time 15s --output json --report running.html
+  keyspace=$(grep -o 'kvstore-check-[0-9a-f]*' err)
+  grep -q ' [2-4] Raft groups' err || fail "the keyspace is in one group"
+  leader=$(admin range list --keyspace "$keyspace" --output json | grep -o '"leader": *[1-3]' | sed -n '1s/.*[: ]//p')
+  cluster pause $((leader % 3 + 1))
+  cluster kill "$leader"
+  sleep 3
+  cluster resume $((leader % 3 + 1))
+  finishes_with 0
+  gap=$(grep -o '"gap_ms": *[0-9]*' out | tr -dc '0-9\n' | sort -n | tail -n 1)
+  [ "$gap" -ge 2500 ] || fail "the longest gap is only $gap ms"
+  ! grep -q sesame running.html || fail "the report contains the password"
+  is_unchanged || fail "the check has changed the cluster: $(contents)"
+  echo "= a gap of $gap ms"
+  cluster restart "$leader"
+
+  start "${signed_in[@]}" --time 10m
+  kill -KILL "$pid"
+  finishes_with 137
+  within 120 left_nothing
+  is_unchanged || fail "a killed check has changed the cluster: $(contents)"
+
+  if [ "${KV_TEST_SIZE:-}" = full ]; then
+    exits_with 0 "${tested[@]}" check "${signed_in[@]}" --etcd --time 3s --report running.html
+    quietly admin role add manager
+    quietly admin role grant manager admin --on cluster
+    quietly admin user add manager --role manager --with-password <password
+    exits_with 8 "${tested[@]}" check "${signed_in[@]/#operator/manager}"
+    start "${signed_in[@]}" --time 10m
+    kill -KILL "$(runner)"
+    finishes_with 1
+    is_unchanged || fail "a check has changed the cluster: $(contents)"
+  fi
+  cluster down
+}
+
+test_etcd() {
+  command -v etcd >/dev/null || { echo "skipped etcd: it is not installed"; return; }
+  local url=http://127.0.0.1:$((base_port + 5)) peer=http://127.0.0.1:$((base_port + 6)) member
+  etcd --data-dir "$home/etcd" --listen-client-urls "$url" --advertise-client-urls "$url" --listen-peer-urls "$peer" \
+    --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" --bcrypt-cost 4 >"$home/etcd.log" 2>&1 &
+  member=$!
+  etcdctl() { command etcdctl --endpoints "$url" --command-timeout 60s "$@"; }
+  within 120 etcdctl put a/etcd/0-0 kept
+  quietly etcdctl user add root:secret
+  quietly etcdctl user grant-role root root
+  quietly etcdctl auth enable
+  exits_with 8 "${tested[@]}" check --etcd --endpoints "$url" --timeout 60s
+  local signed_in=(--etcd --endpoints "$url" --user root --timeout 60s --report etcd.html)
+  KVCTL_PASSWORD=secret exits_with 0 "${tested[@]}" check "${signed_in[@]}" --time 3s
+  same "$(tail -n 1 out)" Linearizable "the verdict"
+  same "$(etcdctl --user root:secret get --prefix '' | paste -s -d ' ')" "a/etcd/0-0 kept" "the keys of etcd"
+
+  # A store that stops for good gives no pass, and the output names the keys that remain.
+  if [ "${KV_TEST_SIZE:-}" = full ]; then
+    KVCTL_PASSWORD=secret start "${signed_in[@]}" --time 20s
+    kill -KILL $member
+    finishes_with 1
+    same "$(tail -n 1 out)" Unknown "the verdict"
+    grep -q 'does not pass: the final reads were not answered' out || fail "Unknown is not explained"
+    grep -q 'etcdctl del --prefix kvstore-check-' err || fail "the remaining keys are not named"
+  fi
+  kill $member 2>/dev/null || true
+}
+
+test_tool() {
+  quietly dotnet tool install kvctl --version "$test_version" --source "$feed" --tool-path "$home/tool"
+  tested=("${as_user[@]}" "$home/tool/kvctl")
+  rm -rf ./* "${home:?}"/tmp/*
+  test_temporary
+}
+
+cases=(temporary usage killed running etcd)
+[ "${KV_TEST_SIZE:-}" != full ] || cases+=(interrupted tool)
+[ $# -lt 2 ] || cases=("${@:2}")
+for subject in "${cases[@]}"; do
+  "test_$subject"
+  echo "= $subject"
+done

@@ -1,0 +1,22 @@
+# The checks of a temporary cluster that every installation must pass. The array tested holds its kvctl command.
+# shellcheck disable=SC2154 # The script that sources this file sets tested.
+
+# The tests of a release use the default duration.
+check_options=(--time 8s)
+[ "${KV_TEST_SIZE:-}" != full ] || check_options=()
+
+check_passes() {
+  exits_with 0 "${tested[@]}" check "${check_options[@]}"
+  same "$(tail -n 1 out)" Linearizable "the verdict"
+  grep -Eq '^Faults: [0-9]+ kills?, [0-9]+ partitions?' out || fail "the check injected no faults"
+  grep -q Linearizable kvctl-check-*.html || fail "the check wrote no report"
+  rm kvctl-check-*.html
+}
+
+check_finds_stale_reads() {
+  exits_with 10 "${tested[@]}" check --stale-reads --report stale.html "${check_options[@]}"
+  same "$(tail -n 1 out)" NotLinearizable "the verdict"
+  grep -q NotLinearizable stale.html || fail "the report lacks the verdict"
+  [ -s stale-files/history.jsonl ] && [ -s stale-files/node-1/log ] || fail "the evidence was not kept"
+  rm -r stale.html stale-files
+}
