@@ -23,6 +23,9 @@ internal static class NemesisList
         new PlacementNemesis(),
         new FreezeNemesis(),
         new StallNemesis(),
+        new SlowDiskNemesis(),
+        new StarveNemesis(),
+        new SaturateNemesis(),
     ];
 
     /// <param name="names">Comma-separated nemesis names, or "none" for a run without faults.</param>
