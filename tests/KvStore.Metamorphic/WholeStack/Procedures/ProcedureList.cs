@@ -6,7 +6,7 @@ namespace KvStore.Metamorphic.WholeStack.Procedures;
 internal static class ProcedureList
 {
     private static readonly ProcedureKind
-        None = new("none", world => new Procedure(world)),
+        Incidents = new("incident", world => new Incident(world)),
         Upgrades = new("upgrade", world => new Upgrade(world)),
         Drains = new("drain", world => new Drain(world), HasSpareNodes: true),
         Adds = new("add", world => new Addition(world)),
@@ -19,8 +19,8 @@ internal static class ProcedureList
     /// <summary>Consecutive seeds take these procedures in turn.</summary>
     private static readonly ProcedureKind[] Turns =
     [
-        None, Upgrades, Drains, Adds, Replaces, Recovers, Restores, Promotes, SwitchesOver, Recovers,
-        None, Restores, Drains, Promotes, Replaces, Recovers, Restores, Promotes, SwitchesOver,
+        Incidents, Upgrades, Drains, Adds, Replaces, Recovers, Restores, Promotes, SwitchesOver, Recovers,
+        Incidents, Restores, Drains, Promotes, Replaces, Recovers, Restores, Promotes, SwitchesOver,
         Recovers with { HasSpareNodes = false },
     ];
 

@@ -118,6 +118,14 @@ internal sealed class Site
         (_calmSince, Progress.IsSuspended) = (_world.Now, false);
     }
 
+    /// <summary>Runs a fault of the caller's, under which the bound on progress applies.</summary>
+    public async Task ImpairAsync(Func<Task> fault)
+    {
+        _calmSince = null;
+        await fault();
+        _calmSince = _world.Now;
+    }
+
     /// <summary>Cuts the links between all nodes for a time. Clients still reach them.</summary>
     public async Task CutAllLinksAsync(double seconds)
     {
