@@ -84,6 +84,16 @@ public sealed class SickNodeTests : IDisposable
         Assert.Equal(terms, Terms());
     }
 
+    [Theory, InlineData(1, 3), InlineData(2, 0)]
+    public void A_node_is_sick_only_if_all_its_links_are_slow(int links, int ledAfterwards)
+    {
+        foreach (var peer in _cluster.Nodes.Except([_victim]).Take(links))
+            _cluster.Network.Slow(_victim.Id, peer.Id, TimeSpan.FromMilliseconds(200));
+        Work(30);
+
+        Assert.Equal(ledAfterwards, Led);
+    }
+
     [Fact]
     public void Nothing_moves_for_occasional_stalls()
     {
@@ -146,13 +156,25 @@ public sealed class SickNodeTests : IDisposable
         _cluster.PutUntilAcknowledged(_key, "still available");
     }
 
-    private void SetEviction(bool evicted, VirtualNode? node = null)
+    [Fact]
+    public void An_earlier_cluster_version_refuses_an_eviction()
+    {
+        using var old = VirtualCluster.Started(1, configure: options => options with { FirstClusterVersionMax = 7 });
+
+        Assert.Contains("requires version 8", TrySetEviction(old, old.Nodes[0], true)?.Message,
+            StringComparison.Ordinal);
+    }
+
+    private void SetEviction(bool evicted, VirtualNode? node = null) =>
+        Assert.Null(TrySetEviction(_cluster, node ?? _victim, evicted));
+
+    private static NodeError? TrySetEviction(VirtualCluster cluster, VirtualNode node, bool evicted)
     {
         var done = new TaskCompletionSource<NodeError?>();
-        var change = new SetLeaderEviction { NodeId = (node ?? _victim).Id.Value, Evicted = evicted };
-        _victim.Node.Calls.Call(GroupId.Meta, new() { ChangeClusterMap = new() { SetLeaderEviction = change } },
-            _cluster.SoonEnough, Calls.CallRetry.UntilAnswered, (_, _, error) => done.SetResult(error));
-        Assert.Null(_cluster.Run(done.Task));
+        var change = new SetLeaderEviction { NodeId = node.Id.Value, Evicted = evicted };
+        node.Node.Calls.Call(GroupId.Meta, new() { ChangeClusterMap = new() { SetLeaderEviction = change } },
+            cluster.SoonEnough, Calls.CallRetry.UntilAnswered, (_, _, error) => done.SetResult(error));
+        return cluster.Run(done.Task);
     }
 
     private Action Begin(string fault, VirtualNode node)

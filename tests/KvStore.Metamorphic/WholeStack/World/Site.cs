@@ -32,7 +32,10 @@ internal sealed class Site
     ];
 
     private static readonly string[] LastingFaults =
-        ["pause", "pause", "pause", "kill", "isolate", "isolate", "partition", "bridge", "cut-link"];
+    [
+        "pause", "pause", "pause", "kill", "isolate", "isolate", "partition", "bridge", "cut-link", "slow-disk",
+        "starve",
+    ];
 
     private readonly StackWorld _world;
     private readonly int _number;
