@@ -328,7 +328,7 @@ public sealed class KvNode : IDisposable
 
     /// <summary>The groups whose replica on this node is a good choice for reads and watches.</summary>
     internal IEnumerable<GroupId> CurrentGroups(MonotonicTime now) => _replicas.View.Replicas
-        .Where(replica => !_runtime.IsStopping && Health.Status.Ailment == Ailment.None
+        .Where(replica => !_runtime.IsStopping && Health.Status.Ailment is Ailment.None or Ailment.SlowLinks
             && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);
 
     /// <summary>

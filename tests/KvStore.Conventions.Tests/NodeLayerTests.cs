@@ -14,7 +14,8 @@ public sealed partial class NodeLayerTests
     private static readonly string[][] Layers =
     [
         ["Admission", "Measures", "Memory", "Startup", "Time", "Transport", "Workers"],
-        ["Apply", "Checkpoints", "Consensus", "Disk", "Replicas", "Snapshots", "NodeServices.cs", "WriteBatch.cs"],
+        ["Apply", "Checkpoints", "Consensus", "Disk", "Health", "Replicas", "Snapshots", "NodeServices.cs",
+            "WriteBatch.cs"],
         ["Calls", "Forwarding", "Leases", "Locks", "Reads", "Routing", "SnapshotReads", "Transactions", "Users",
             "Watches", "Writes"],
         ["Backups", "Balancing", "Expiry", "HandOffs", "Indexes", "Keyspaces", "Leadership", "Membership",

@@ -59,7 +59,21 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, u
     public async Task LeadFromCopiesAsync()
     {
         foreach (var group in (await client.Cluster.MapAsync()).Groups)
-            await client.Cluster.TransferLeadershipAsync(group.Id, copyNode);
+            await LeadFromCopyAsync(group.Id, attempts: 120);
+    }
+
+    private async Task LeadFromCopyAsync(ulong group, int attempts)
+    {
+        try
+        {
+            await client.Cluster.TransferLeadershipAsync(group, copyNode);
+        }
+        catch (KvPreconditionFailedException) when (attempts > 1)
+        {
+            // The copies may have made the node's disk so slow that the node takes no leaderships for a while.
+            await Task.Delay(TimeSpan.FromSeconds(1));
+            await LeadFromCopyAsync(group, attempts - 1);
+        }
     }
 
     public Task<long> CountKeysAsync() => client.CountAsync(KvRange.All);

@@ -22,10 +22,10 @@ internal sealed class TransferNemesis : INemesis
         {
             await context.Client.Cluster.TransferLeadershipAsync(group, (ulong)target + 1);
         }
-        catch (KvException e) when (e.IsTransient)
+        catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)
         {
-            // The leader changed on its own, or another fault blocked the transfer. Either case still counts as a
-            // fault.
+            // The leader changed on its own, or another fault blocked the transfer or made its target sick. Each
+            // case still counts as a fault.
             _ = e;
         }
 

@@ -21,6 +21,12 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
 
     /// <summary>The time for which a node is busy and transfers nothing before it sheds load.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+    /// <summary>
+    /// The time for which the groups of a sick peer stay where they have gone, so that none moves more than away and
+    /// back. After that, the healthy nodes even out their counts without it.
+    /// </summary>
+    private static readonly TimeSpan Incident = TimeSpan.FromMinutes(3);
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>A smaller difference in CPU utilization is noise.</summary>
@@ -41,9 +47,7 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
             || map.Find(replica.Group) is not { Wanted.Count: 0 } group
             || map.Find(services.Options.Id) is not { } self)
             return;
-        // While a peer is sick, its groups stay where they have gone, so that none moves more than away and back.
-        var isIncident = group.Voters.Any(voter =>
-            services.Health.Peers.Of(voter.Node, now) is { Ailment: not 0 } or { Suspect: true });
+        var isIncident = group.Voters.Any(voter => now - services.Health.Peers.UnwellSince(voter.Node, now) < Incident);
         var candidates = group.Replicas
             .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
                 && followers.HasRespondedWithin(other.Id, now, services.Options.ElectionTimeoutMin)

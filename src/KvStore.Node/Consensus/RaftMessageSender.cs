@@ -41,10 +41,8 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
                 message.PromiseUs = Math.Min(message.PromiseUs, services.PromiseLimit.MicrosecondsAt(services.Map()));
                 message.GroupsLed = (uint)services.Led.Count();
                 message.CpuPercent = (uint)Math.Ceiling(100 * replica.Utilization.Cpu);
-                message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp;
-                // Leaders of earlier releases do not know the flag, but give nothing to a node that seems overloaded.
-                if (services.Health.DeclinesLeadership)
-                    (message.DeclinesLeadership, message.GroupsLed, message.CpuPercent) = (true, int.MaxValue, 100);
+                message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp
+                    || services.Health.DeclinesLeadership;
                 if (group == GroupId.Meta) message.ClusterVersion = ClusterVersions.Newest;
             }
             if (kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)

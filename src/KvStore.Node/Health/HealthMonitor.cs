@@ -99,7 +99,7 @@ internal sealed class HealthMonitor(NodeId self, NodeHealth health, WalWriter wa
         {
             Ailment.SlowDisk => (measures.Sync, "sync"),
             Ailment.Starved => (measures.SchedulingDelay, "wait for the CPU"),
-            _ => (measures.RoundTrip, "round trip"),
+            _ => (measures.RoundTrip, "round trip; a distant node needs its own Region"),
         };
         HealthLogMessages.Sick(logger, NodeHealth.Describe(_sickness.Ailment),
             (long)value.GetValueOrDefault().TotalMilliseconds, measure, (long)_sickness.Probation.TotalSeconds);

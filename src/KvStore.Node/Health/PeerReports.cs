@@ -15,6 +15,7 @@ internal sealed class PeerReports(RoundTrips roundTrips)
     private readonly Lock _lock = new();
     private readonly Dictionary<NodeId, (HealthReport Report, MonotonicTime At)> _reports = [];
     private readonly Dictionary<NodeId, (TimeSpan Longest, MonotonicTime At)> _acknowledgements = [];
+    private readonly Dictionary<NodeId, MonotonicTime> _unwellSince = [];
     private volatile bool _areIncomplete;
 
     /// <summary>Whether a responsive peer sends no reports, so that <see cref="Acknowledged"/> is of use.</summary>
@@ -22,7 +23,18 @@ internal sealed class PeerReports(RoundTrips roundTrips)
 
     public void Received(NodeId from, HealthReport report, MonotonicTime now)
     {
-        lock (_lock) _reports[from] = (report, now);
+        lock (_lock)
+        {
+            _reports[from] = (report, now);
+            if (report is { Ailment: 0, Suspect: false }) _unwellSince.Remove(from);
+            else _unwellSince.TryAdd(from, now);
+        }
+    }
+
+    /// <summary>Returns since when a peer has been sick or suspect, or null if it is not known to be.</summary>
+    public MonotonicTime? UnwellSince(NodeId node, MonotonicTime now)
+    {
+        lock (_lock) return Of(node, now) is not null && _unwellSince.TryGetValue(node, out var since) ? since : null;
     }
 
     /// <summary>Records the time from appending an entry until the peer had stored it.</summary>

@@ -58,11 +58,7 @@ public sealed class SickNodeTests : IDisposable
     [Theory, InlineData("200 ms"), InlineData("starve")]
     public void A_sick_node_is_relieved_beside_nodes_that_report_nothing(string fault)
     {
-        _cluster.Network.Filter = (_, _, frame) =>
-        {
-            foreach (var message in frame.Messages) message.DeclinesLeadership = false;
-            return frame.Health is null;
-        };
+        _cluster.Network.Filter = (_, _, frame) => frame.Health is null;
         Work(5);
         using var moves = new LeaderMoves(_cluster);
         Begin(fault, _victim);
@@ -92,6 +88,21 @@ public sealed class SickNodeTests : IDisposable
         Work(30);
 
         Assert.Equal(ledAfterwards, Led);
+    }
+
+    [Fact]
+    public void The_healthy_nodes_even_out_their_leaders_beside_a_node_that_stays_sick()
+    {
+        Begin("200 ms", _victim);
+        Work(10);
+        _cluster.RunFor(TimeSpan.FromMinutes(3));
+        var restarted = _cluster.Nodes.First(node => node != _victim);
+        _cluster.Run(restarted.Node.StopAsync(TimeSpan.FromSeconds(5)));
+        restarted.Stopped();
+        restarted.Start();
+        _cluster.RunFor(TimeSpan.FromSeconds(30));
+
+        Assert.Equal([0, 3, 3], LedDataGroups().Order());
     }
 
     [Fact]

@@ -1,9 +1,9 @@
-using KvStore.Node.Membership;
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 
-namespace KvStore.Node.Consensus;
+namespace KvStore.Node.Membership;
 
 /// <summary>
 /// Hands a leadership over while its node is sick, or an operator has evicted the node's leaders. Unlike
