@@ -60,6 +60,7 @@ test_temporary() {
 test_usage() {
   exits_with 2 "${tested[@]}" check --etcd
   exits_with 2 "${tested[@]}" check --endpoints ''
+  exits_with 2 "${tested[@]}" check --user operator
   exits_with 2 "${tested[@]}" check --time 24h
   exits_with 2 "${tested[@]}" check --report missing/report.html
   grep -q 'the report cannot be written' err || fail "the error does not name the report"
@@ -147,8 +148,9 @@ test_etcd() {
   quietly etcdctl user grant-role root root
   quietly etcdctl auth enable
   exits_with 8 "${tested[@]}" check --etcd --endpoints "$url" --timeout 60s
-  local signed_in=(--etcd --endpoints "$url" --user root --timeout 60s --report etcd.html)
-  KVCTL_PASSWORD=secret exits_with 0 "${tested[@]}" check "${signed_in[@]}" --time 3s
+  # KvStore's CA must not switch an endpoint without a scheme to TLS.
+  local signed_in=(--etcd --endpoints "${url#http://}" --user root --timeout 60s --report etcd.html)
+  KVCTL_CA=kvstore.crt KVCTL_PASSWORD=secret exits_with 0 "${tested[@]}" check "${signed_in[@]}" --time 3s
   same "$(tail -n 1 out)" Linearizable "the verdict"
   same "$(etcdctl --user root:secret get --prefix '' | paste -s -d ' ')" "a/etcd/0-0 kept" "the keys of etcd"
 

@@ -10,12 +10,13 @@ namespace KvStore.Jepsen.Checks;
 internal sealed class CheckReport(CheckRequest request, RunOptions options, RunResult result)
 {
     private readonly IReadOnlyList<CallGap> _gaps = CallGaps.Of(result.Entries, result.Faults, options.Workload.Name);
+    private readonly List<string> _failures = [];
 
     private IReadOnlyList<(string Faults, string Reason)> LeftOut => options.Store is null
         ? [.. result.Skipped, ("power cuts, disk faults and packet loss", "they need root and tools/jepsen")]
         : [("all faults", "the check does not disturb a running cluster")];
 
-    private IEnumerable<CallGap> Outages => _gaps.Where(gap => !gap.WaitsForOthers && gap.Op != LeaseHistory.FinalRead);
+    private IEnumerable<CallGap> Outages => _gaps.Where(gap => !gap.WaitsForOthers);
 
     /// <summary>Fails before the run instead of after it. An existing file stays as it is.</summary>
     public static void RequireWritable(string file)
@@ -34,10 +35,11 @@ internal sealed class CheckReport(CheckRequest request, RunOptions options, RunR
     }
 
     /// <param name="store">A description of the store that was checked.</param>
-    public CheckFindings Write(string store, HistoryCheckResult judgement)
+    public CheckResponse Write(string store, HistoryCheckResult judgement)
     {
         var explanation = result.Explanation ?? (request.ReadsStale ? StaleReadsNote() : null);
-        var files = WriteFiles(store, judgement, explanation);
+        var kept = result.Verdict == Verdict.Linearizable ? null : Save("History and logs", KeepEvidence);
+        var report = Save("Report", () => WritePage(store, judgement, explanation));
         var (completed, failed, unknown) =
             (result.Count(Outcome.Completed), result.Count(Outcome.Failed), result.Count(Outcome.Unknown));
         string?[] lines =
@@ -49,17 +51,31 @@ internal sealed class CheckReport(CheckRequest request, RunOptions options, RunR
             .. LeftOut.Select(each => $"Left out: {each.Faults} ({each.Reason})"),
             Outages.Any() ? "Longest gap for each kind of call:" : null,
             .. Outages.Select(gap => $"  {gap with { Faults = [] }}"),
-            files, explanation, $"{result.Verdict}",
+            report, kept, explanation, $"{result.Verdict}",
         ];
-        return new CheckFindings($"{result.Verdict}", explanation, string.Join('\n', lines.OfType<string>()), completed,
-            failed, unknown, result.Faults.Count,
+        var findings = new CheckFindings($"{result.Verdict}", explanation, string.Join('\n', lines.OfType<string>()),
+            completed, failed, unknown, result.Faults.Count,
             [.. LeftOut.Select(each => new CheckOmission(each.Faults, each.Reason))],
             [.. Outages.Select(gap =>
                 new CheckGap(gap.Workload, gap.Op, (long)gap.Length.TotalMilliseconds, gap.Begin / 1_000_000))]);
+        return new(findings, _failures.Count == 0 ? null : new(CheckFailureKind.Other, string.Join(' ', _failures)));
     }
 
-    /// <returns>The lines that name the files.</returns>
-    private string WriteFiles(string store, HistoryCheckResult judgement, string? explanation)
+    /// <returns>The line that names the saved path, or null after a failure, which must not hide the verdict.</returns>
+    private string? Save(string title, Func<string> write)
+    {
+        try
+        {
+            return $"{title}: {write()}";
+        }
+        catch (Exception e)
+        {
+            _failures.Add($"The {title.ToLowerInvariant()} could not be saved: {e.Message}");
+            return null;
+        }
+    }
+
+    private string WritePage(string store, HistoryCheckResult judgement, string? explanation)
     {
         ReportPage.Write(request.ReportFile, new RunReport
         {
@@ -76,15 +92,15 @@ internal sealed class CheckReport(CheckRequest request, RunOptions options, RunR
                 ("Faults", Faults()), ("Seed", $"{request.Seed}"),
             ],
         });
-        return $"Report: {request.ReportFile}"
-            + (result.Verdict == Verdict.Linearizable ? "" : $"\nHistory and logs: {KeepEvidence()}");
+        return request.ReportFile;
     }
 
     /// <summary>Copies the histories and the nodes' logs beside the report, and returns their directory.</summary>
     private string KeepEvidence()
     {
         var kept = Path.ChangeExtension(request.ReportFile, null) + "-files";
-        var logs = Directory.EnumerateDirectories(options.Directory, "node-*").Select(home => Path.Combine(home, "log"));
+        var logs =
+            Directory.EnumerateDirectories(options.Directory, "node-*").Select(home => Path.Combine(home, "log"));
         foreach (var file in Directory.EnumerateFiles(options.Directory, "*.jsonl").Concat(logs.Where(File.Exists)))
         {
             var copy = Path.Combine(kept, Path.GetRelativePath(options.Directory, file));

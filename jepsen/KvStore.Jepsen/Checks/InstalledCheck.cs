@@ -29,10 +29,13 @@ internal sealed class InstalledCheck(CheckRequest request, TextWriter progress)
                 { EtcdPrefix: null } target => new RunningCluster(target, request.Name, request.OnlyCleansUp),
                 var target => new RunningEtcd(target, request.Name, request.OnlyCleansUp),
             };
-            if (!request.OnlyCleansUp) response = new(await CheckAsync(scratch, cancellationToken), null);
+            if (!request.OnlyCleansUp) response = await CheckAsync(scratch, cancellationToken);
         }
         catch (Exception) when (cancellationToken.IsCancellationRequested)
         {
+            // An interrupted kvctl may exit before the removal fails.
+            if (_store is not null)
+                progress.WriteLine($"Removing the check's keys. If they remain, run: {_store.RemovalCommand}");
             response = new(null, new(CheckFailureKind.Other, "the check was interrupted before its verdict."));
         }
         catch (Exception e) when (KindOf(e) is { } kind)
@@ -47,7 +50,7 @@ internal sealed class InstalledCheck(CheckRequest request, TextWriter progress)
         };
     }
 
-    private async Task<CheckFindings> CheckAsync(ScratchDirectory scratch, CancellationToken cancellationToken)
+    private async Task<CheckResponse> CheckAsync(ScratchDirectory scratch, CancellationToken cancellationToken)
     {
         CheckReport.RequireWritable(request.ReportFile);
         scratch.Create();

@@ -16,6 +16,8 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
 
     private bool _mayExist = mayExist;
 
+    public string RemovalCommand => $"kvctl keyspace drop {keyspace} --yes";
+
     public async Task<string> PrepareAsync(CancellationToken cancellationToken)
     {
         await using var client = await KvClient.ConnectAsync([target.Endpoints], AdminOptions(), cancellationToken);
@@ -70,7 +72,7 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
         {
             var cause = e is KvException ? e.Message.TrimEnd('.') : "the cluster did not respond in time";
             throw new IOException($"The check's keyspace could not be removed: {cause}. Remove it with: "
-                + $"kvctl keyspace drop {keyspace} --yes", e);
+                + RemovalCommand, e);
         }
     }
 
@@ -107,9 +109,10 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
                 await client.Cluster.SplitRangeAsync(Splits[done], new() { Keyspace = keyspace }, limit.Token);
                 done++;
             }
-            catch (Exception e) when (e is KvPreconditionFailedException or OperationCanceledException)
+            catch (Exception e) when (e is KvPreconditionFailedException or KvTimeoutException
+                or KvException { IsTransient: true } or OperationCanceledException)
             {
-                // A group takes part in only one move at a time.
+                // A group is unavailable, or takes part in another move.
                 await Task.Delay(RetryPause, cancellationToken);
             }
         }

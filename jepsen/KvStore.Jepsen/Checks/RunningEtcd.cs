@@ -25,6 +25,8 @@ internal sealed class RunningEtcd(CheckTarget target, string name, bool mayExist
     public WorkloadKind Workload => new("etcd", "gets, puts and compare-and-swap transactions at any endpoint",
         () => new EtcdRegisterWorkload(_access.Connect, _prefix), HistoryCheckResult.ByChecker);
 
+    public string RemovalCommand => $"etcdctl del --prefix {_prefix}";
+
     public async Task<string> PrepareAsync(CancellationToken cancellationToken)
     {
         try
@@ -61,7 +63,7 @@ internal sealed class RunningEtcd(CheckTarget target, string name, bool mayExist
         catch (RpcException e)
         {
             throw new IOException($"The check's keys could not be removed: {Describe(e)}. Remove them with: "
-                + $"etcdctl del --prefix {_prefix}", e);
+                + RemovalCommand, e);
         }
     }
 

@@ -15,6 +15,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     private static readonly int SignalContinue = OperatingSystem.IsLinux() ? 18 : 19;
     private static readonly int SignalStop = OperatingSystem.IsLinux() ? 19 : 17;
     private readonly Lock _logGate = new();
+    private readonly List<Thread> _copying = [];
     private Process? _process;
     private readonly List<int> _unexplained = [];
     private bool _killed;
@@ -88,21 +89,23 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         _process = Process.Start(start) ?? throw new InvalidOperationException($"node {id} could not be started");
         guard.Watch(ProcessId);
         if (!start.RedirectStandardOutput) return;
-        _process.OutputDataReceived += AppendToLog;
-        _process.ErrorDataReceived += AppendToLog;
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        CopyToLog(_process.StandardOutput);
+        CopyToLog(_process.StandardError);
     }
 
-    /// <summary>Sends SIGKILL and waits until the process has exited.</summary>
+    /// <summary>Sends SIGKILL, and waits until the process has exited and its log is complete.</summary>
     public void Kill()
     {
-        if (_process is not { HasExited: false } process) return;
-        _killed = true;
-        process.Kill();
-        process.WaitForExit();
-        guard.Forget(process.Id);
-        IsPaused = false;
+        if (_process is { HasExited: false } process)
+        {
+            _killed = true;
+            process.Kill();
+            process.WaitForExit();
+            guard.Forget(process.Id);
+            IsPaused = false;
+        }
+        foreach (var copying in _copying) copying.Join();
+        _copying.Clear();
     }
 
     /// <summary>Sends SIGSTOP.</summary>
@@ -181,10 +184,16 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         CreateNoWindow = true,
     };
 
-    private void AppendToLog(object sender, DataReceivedEventArgs line)
+    /// <summary>On Windows, an asynchronous read would block a thread of the pool, and stall the clients.</summary>
+    private void CopyToLog(StreamReader pipe)
     {
-        if (line.Data is null) return;
-        lock (_logGate) File.AppendAllText(log, line.Data + "\n");
+        var copying = new Thread(() =>
+        {
+            while (pipe.ReadLine() is { } line)
+                lock (_logGate) File.AppendAllText(log, line + "\n");
+        }) { IsBackground = true };
+        copying.Start();
+        _copying.Add(copying);
     }
 
     private string[] ReadLog()

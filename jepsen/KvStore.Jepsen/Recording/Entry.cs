@@ -32,6 +32,9 @@ internal sealed record Entry
     /// <summary>The error message of a call that did not complete.</summary>
     public string? Error { get; init; }
 
+    /// <summary>Whether the call failed for another reason than its fence. The history file omits this.</summary>
+    public bool IsOutage { get; init; }
+
     /// <summary>The line number in the history file, or 0 if the entry was not read from a file.</summary>
     public int Line { get; init; }
 }

@@ -72,7 +72,11 @@ internal sealed class RecordingClient(RecordingClientRole role, ClusterClient cl
         }
         catch (Exception e) when (e is KvException or RpcException && (effect == Effect.None || !MayHaveApplied(e)))
         {
-            recorder.Add(entry with { Error = e.Message, Outcome = Outcome.Failed, Return = recorder.Now });
+            recorder.Add(entry with
+            {
+                Error = e.Message, Outcome = Outcome.Failed, Return = recorder.Now,
+                IsOutage = e is not KvFencedException,
+            });
         }
         catch (Exception e) when (e is KvException or RpcException)
         {

@@ -19,14 +19,39 @@ internal static class CallGaps
     public static IReadOnlyList<CallGap> Of(IReadOnlyList<Entry> entries, IReadOnlyList<Fault> faults, string workload)
     {
         var first = workload.Split('+')[0];
+        var outageEnds = OutageEnds(entries);
         return [.. entries.GroupBy(entry => (Workload: entry.Workload ?? first, entry.Op))
-            .Select(kind => Measure(kind.Key.Workload, kind.Key.Op, [.. kind.OrderBy(entry => entry.Return)], faults))
+            .Select(kind => Measure(kind.Key.Workload, kind.Key.Op, [.. kind.OrderBy(entry => entry.Return)], faults,
+                outageEnds))
             .OrderBy(gap => gap.Workload, StringComparer.Ordinal).ThenBy(gap => gap.Op, StringComparer.Ordinal)];
     }
 
-    private static CallGap Measure(string workload, string op, List<Entry> byReturn, IReadOnlyList<Fault> faults)
+    /// <summary>
+    /// Returns for each failed call until when all calls of its workload kept failing. During an outage, clients may
+    /// attempt only one kind of call, but the other kinds are affected for just as long.
+    /// </summary>
+    private static Dictionary<Entry, long> OutageEnds(IReadOnlyList<Entry> entries)
     {
-        var (begin, end) = Longest(byReturn);
+        var ends = new Dictionary<Entry, long>(ReferenceEqualityComparer.Instance);
+        foreach (var workload in entries.GroupBy(entry => entry.Workload))
+        {
+            Entry? next = null;
+            foreach (var entry in workload.OrderByDescending(entry => entry.Return))
+            {
+                if (!IsServed(entry))
+                    ends[entry] = next is not null && next.Call - entry.Return <= RetryDelayMax
+                        ? ends.GetValueOrDefault(next, entry.Return) : entry.Return;
+                next = entry;
+            }
+        }
+
+        return ends;
+    }
+
+    private static CallGap Measure(string workload, string op, List<Entry> byReturn, IReadOnlyList<Fault> faults,
+        Dictionary<Entry, long> outageEnds)
+    {
+        var (begin, end) = Longest(byReturn, outageEnds);
         long[] latencies =
             [.. byReturn.Where(entry => entry.Outcome == Outcome.Completed).Select(entry => entry.Return - entry.Call)];
         Array.Sort(latencies);
@@ -45,7 +70,7 @@ internal static class CallGaps
         };
     }
 
-    private static (long Begin, long End) Longest(List<Entry> byReturn)
+    private static (long Begin, long End) Longest(List<Entry> byReturn, Dictionary<Entry, long> outageEnds)
     {
         var longest = (Begin: byReturn[0].Call, End: byReturn[0].Return);
         (long Begin, long End)? failing = null;
@@ -53,8 +78,9 @@ internal static class CallGaps
         {
             var begin = failing is { } earlier && entry.Call - earlier.End <= RetryDelayMax
                 ? Math.Min(earlier.Begin, entry.Call) : entry.Call;
-            if (entry.Return - begin > longest.End - longest.Begin) longest = (begin, entry.Return);
-            failing = IsServed(entry) ? null : (begin, entry.Return);
+            var end = outageEnds.GetValueOrDefault(entry, entry.Return);
+            if (end - begin > longest.End - longest.Begin) longest = (begin, end);
+            failing = IsServed(entry) ? null : (begin, end);
         }
 
         return longest;
@@ -62,7 +88,7 @@ internal static class CallGaps
 
     // The lock workload sends half of its writes with an expired fence, and a refusal is the correct answer to those.
     private static bool IsServed(Entry entry) =>
-        entry is { Outcome: Outcome.Completed } or { Outcome: Outcome.Failed, Op: LockHistory.Write };
+        entry is { Outcome: Outcome.Completed } or { Outcome: Outcome.Failed, Op: LockHistory.Write, IsOutage: false };
 
     private static TimeSpan Percentile(long[] sorted, int percent) => sorted.Length == 0
         ? TimeSpan.Zero : TimeSpan.FromTicks(sorted[(long)sorted.Length * percent / 100] / TimeSpan.NanosecondsPerTick);

@@ -5,6 +5,9 @@ namespace KvStore.Jepsen.Runs;
 /// <summary>A store that the runner has not started, and in which it may change only keys of its own.</summary>
 internal interface IRunningStore
 {
+    /// <summary>The command with which an operator removes the run's keys.</summary>
+    string RemovalCommand { get; }
+
     /// <summary>Reserves the place for the run's keys, and verifies that the clients may use it.</summary>
     /// <returns>A description of the store and that place, for the report.</returns>
     Task<string> PrepareAsync(CancellationToken cancellationToken);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
 using KvStore.Client;
 using KvStore.Jepsen.Recording;
@@ -16,16 +17,25 @@ internal sealed class LeaseWorkload : IWorkload
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(6);
     /// <summary>The time that a healthy cluster may take to delete the key of an expired lease.</summary>
     private static readonly TimeSpan EndMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LateEndMax = TimeSpan.FromSeconds(60);
     private static readonly string[] Prefixes = ["a", "h", "p", "u"];
 
     private readonly ConcurrentDictionary<RecordingClient, HeldLeaseState> _held = new();
     private readonly ConcurrentDictionary<string, bool> _keys = new();
     private int _numbers;
+    /// <summary>The client of a cluster that the runner cannot heal, or null.</summary>
+    private KvClient? _unhealed;
 
     private sealed record HeldLeaseState(KvLeaseId Lease, string Key)
     {
         public bool HasKey { get; set; }
         public int StepsLeft { get; set; }
+    }
+
+    public Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
+    {
+        _unhealed = site.Started is null ? site.Client.Current : null;
+        return Task.CompletedTask;
     }
 
     public async Task StepAsync(RecordingClient actor, CancellationToken stop)
@@ -39,8 +49,39 @@ internal sealed class LeaseWorkload : IWorkload
     {
         // Wait for the longest TTL, because another client may have just renewed its lease.
         await Task.Delay(TimeToLiveMax + EndMax);
+        if (_unhealed is not null) await WaitForLateExpiryAsync(_unhealed);
         return await FinalReads.AllAsync(_keys.Keys.Order(StringComparer.Ordinal),
             key => ReadAsync(actor, key, LeaseHistory.FinalRead));
+    }
+
+    /// <summary>
+    /// A lease expires late while one of its groups has no leader. In a cluster that may still have faults, a remaining
+    /// key is therefore no violation, and leaves the run undecided.
+    /// </summary>
+    private static async Task WaitForLateExpiryAsync(KvClient client)
+    {
+        var started = Stopwatch.GetTimestamp();
+        foreach (var prefix in Prefixes)
+        {
+            while (!await IsEmptyAsync(KvRange.Prefix($"{prefix}/lease/")))
+            {
+                if (Stopwatch.GetElapsedTime(started) > LateEndMax)
+                    throw new TimeoutException("the keys of the last leases were not seen to expire");
+                await Task.Delay(TimeSpan.FromSeconds(1));
+            }
+        }
+
+        async Task<bool> IsEmptyAsync(KvRange keys)
+        {
+            try
+            {
+                return await client.CountAsync(keys) == 0;
+            }
+            catch (KvException e) when (e.IsTransient || e is KvTimeoutException)
+            {
+                return false;
+            }
+        }
     }
 
     private async Task GrantAsync(RecordingClient actor)

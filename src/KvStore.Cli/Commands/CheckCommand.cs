@@ -93,7 +93,10 @@ internal sealed class CheckCommand
     {
         // Variables and the default profile never select a running cluster, because a check writes to it.
         var isRunning = IsGiven(parsed, _globals.Endpoints) || IsGiven(parsed, _globals.ProfileFile);
-        if (parsed.GetValue(_etcd) && !isRunning) throw Usage("--etcd requires --endpoints");
+        foreach (var option in (Option[])
+            [_etcd, _globals.Authority, _globals.Certificate, _globals.Key, _globals.User, _globals.TokenFile])
+            if (!isRunning && IsGiven(parsed, option))
+                throw Usage($"{option.Name} applies to a running cluster; name it with --endpoints or --profile");
         if (IsGiven(parsed, _prefix) && !parsed.GetValue(_etcd)) throw Usage("--prefix requires --etcd");
         if (IsGiven(parsed, _globals.Keyspace))
             throw Usage("a check creates a keyspace of its own, so --keyspace does not apply");
@@ -127,10 +130,12 @@ internal sealed class CheckCommand
         if (parsed.GetValue(_etcd))
         {
             if (IsGiven(parsed, _globals.TokenFile)) throw Usage("--etcd does not support --token-file; use --user");
-            // The user of a variable or a profile belongs to KvStore, so another store must not receive its password.
-            credentials = credentials with
+            // The credentials of the variables and the default profile belong to KvStore, and not to another store.
+            var hasCertificate = IsChosen(_globals.Certificate);
+            credentials = new CredentialPaths(IsChosen(_globals.Authority) ? credentials.Authority : null,
+                hasCertificate ? credentials.Certificate : null, hasCertificate ? credentials.Key : null)
             {
-                User = IsGiven(parsed, _globals.User) ? credentials.User : null, TokenFile = null,
+                User = IsGiven(parsed, _globals.User) ? credentials.User : null,
             };
         }
         var options = credentials.In(new KvClientOptions());
@@ -141,6 +146,8 @@ internal sealed class CheckCommand
             AuthorityFile = options.AuthorityFile, CertificateFile = options.CertificateFile, KeyFile = options.KeyFile,
             User = options.User, Password = options.Password, TokenFile = options.TokenFile,
         };
+
+        bool IsChosen(Option option) => IsGiven(parsed, option) || IsGiven(parsed, _globals.ProfileFile);
     }
 
     private static void Print(CheckFindings findings, CheckRequest request, CommandContext context)
@@ -161,9 +168,12 @@ internal sealed class CheckCommand
             ("seed", request.Seed), ("report", request.ReportFile)));
     }
 
+    /// <summary>Prefers double quotes, which the shells of Windows also remove.</summary>
     private static string Quote(string word) =>
         word.Length > 0 && word.All(c => char.IsLetterOrDigit(c) || "-_./:,=+".Contains(c, StringComparison.Ordinal))
-            ? word : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+            ? word
+        : word.IndexOfAny(['"', '$', '`', '!']) < 0 && !(word + '\\').Contains(@"\\", StringComparison.Ordinal)
+            ? $"\"{word}\"" : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private static bool IsGiven(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
 

@@ -34,6 +34,21 @@ public sealed class CallGapsTests
             .Length.TotalMilliseconds);
 
     [Fact]
+    public void A_fenced_write_that_finds_no_leader_is_no_answer() => Assert.Equal(805,
+        GapOf(Call(0, 5, Outcome.Failed) with { Op = "write", IsOutage = true }, Call(800, 805) with { Op = "write" })
+            .Length.TotalMilliseconds);
+
+    [Fact]
+    public void A_gap_lasts_while_the_clients_attempt_only_other_calls_in_vain()
+    {
+        Entry[] entries = [Call(0, 5, Outcome.Failed), Call(10, 2010, Outcome.Failed) with { Op = "get" },
+            Call(2020, 4020, Outcome.Failed) with { Op = "get" }, Call(4030, 4035) with { Op = "get" },
+            Call(4100, 4105)];
+
+        Assert.Equal([4025, 4105], CallGaps.Of(entries, [], "etcd").Select(gap => gap.Length.TotalMilliseconds));
+    }
+
+    [Fact]
     public void A_gap_that_never_closed_is_a_lower_bound() =>
         Assert.Equal("cas put: at least 900 ms at 0.1 s",
             GapOf(Call(0, 5), Call(100, 500, Outcome.Failed), Call(600, 1000, Outcome.Failed)).ToString());
