@@ -38,7 +38,7 @@ internal sealed class LaggingMaps(StackWorld world)
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
             var call = continuation(request, context);
-            return request is not GetMapRequest ? call
+            return request is not GetMapRequest { Linearizable: false } ? call
                 : new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
 
             async Task<TResponse> AnswerAsync()
