@@ -1,3 +1,5 @@
+using KvStore.Jepsen.Processes;
+
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>The registry of all nemeses.</summary>
@@ -9,6 +11,8 @@ internal static class NemesisList
         new PauseNemesis(),
         new PartitionNemesis(),
         new PacketNemesis(),
+        new LinkNemesis(NetworkMode.Proxies),
+        new LinkNemesis(NetworkMode.Packets),
         new PowerNemesis(),
         new DiskNemesis(),
         new EncryptionNemesis(),
