@@ -32,6 +32,12 @@ internal sealed class LinkTable(ITransport transport, RoundTrips roundTrips, Nod
     /// <summary>After this many rounds, a ping or a report is outdated, and a useless relay is given up.</summary>
     private const int RoundsRemembered = 3;
 
+    /// <summary>
+    /// Another relay is tried if the tunnel has not connected for this long. A round takes a second, and the handshakes
+    /// take up to 15 round trips, for which the limit is stretched.
+    /// </summary>
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(3);
+
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeId, Link> _links = [];
     private long _round;
@@ -110,14 +116,19 @@ internal sealed class LinkTable(ITransport transport, RoundTrips roundTrips, Nod
             (reporter.Report, reporter.ReportedIn) = (report, _round);
             foreach (var (peer, link) in _links)
                 if (link.Misses >= MissesUntilRelaying && link.Relay == NodeId.None && CanRelay(from, peer))
-                    SetRelay(peer, link, RelaysTo(peer).MinBy(DistanceOf));
+                    SetRelay(peer, link,
+                        RelaysTo(peer).MinBy(relay => (link.RefusedIn.GetValueOrDefault(relay), DistanceOf(relay))));
         }
     }
 
     private void ReviewRelay(NodeId peer, Link link)
     {
         link.RelayMisses = CanRelay(link.Relay, peer) ? 0 : link.RelayMisses + 1;
-        if (link.Answers >= AnswersUntilDirect || link.RelayMisses >= RoundsRemembered
+        link.RoundsUnconnected = RelayOf(peer) == link.Relay ? 0 : link.RoundsUnconnected + 1;
+        var refuses = link.RoundsUnconnected >= roundTrips.Stretch(ConnectionTimeout, steps: 5).TotalSeconds
+            && RelaysTo(peer).Any(other => other != link.Relay);
+        if (refuses) link.RefusedIn[link.Relay] = _round;
+        if (refuses || link.Answers >= AnswersUntilDirect || link.RelayMisses >= RoundsRemembered
             || (link.IsSteady && link.RelayMisses > 0))
             SetRelay(peer, link, NodeId.None);
     }
@@ -127,7 +138,7 @@ internal sealed class LinkTable(ITransport transport, RoundTrips roundTrips, Nod
         if (relay == link.Relay) return;
         if (relay == NodeId.None) LinkLogMessages.RelayingEnded(logger, peer, link.Relay);
         else LinkLogMessages.Relaying(logger, peer, relay);
-        (link.Relay, link.RelayMisses) = (relay, 0);
+        (link.Relay, link.RelayMisses, link.RoundsUnconnected) = (relay, 0, 0);
         transport.Relay(peer, relay);
     }
 
@@ -175,6 +186,11 @@ internal sealed class LinkTable(ITransport transport, RoundTrips roundTrips, Nod
 
         /// <summary>The number of consecutive rounds in which the relay was of no use.</summary>
         public int RelayMisses { get; set; }
+
+        public int RoundsUnconnected { get; set; }
+
+        /// <summary>The round in which each relay was last given up because no tunnel through it connected.</summary>
+        public Dictionary<NodeId, long> RefusedIn { get; } = [];
 
         public void EndRound() =>
             (Answers, Misses, IsAnswered) = IsAnswered ? (Answers + 1, 0, false) : (0, Misses + 1, false);

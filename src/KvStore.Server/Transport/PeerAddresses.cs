@@ -6,7 +6,7 @@ using KvStore.Protocol;
 namespace KvStore.Server.Transport;
 
 /// <summary>
-/// The addresses of one port of a node, which are tried in round-robin order. Only one thread advances the position.
+/// The addresses of one port of a node, which are tried in round-robin order. Not thread-safe.
 /// </summary>
 internal sealed class PeerAddresses(IReadOnlyList<string> list)
 {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using KvStore.Node.Peer;
@@ -42,6 +43,7 @@ internal sealed class PeerLink
     // Guarded by _lock. The socket of the latest connection attempt, which Stop closes to interrupt a slow handshake.
     private Socket? _dialled;
     private volatile PeerAddresses _addresses;
+    private volatile EndPoint? _connectedTo;
     private volatile TlsSupport _otherTls;
     // Used only by the link's thread. Set if optional TLS failed, so that the next connection uses plain text.
     private bool _avoidsTls;
@@ -71,7 +73,11 @@ internal sealed class PeerLink
 
     public PeerTraffic Traffic { get; }
 
-    public PeerAddresses Addresses => _addresses;
+    /// <summary>
+    /// The endpoint at which the node has completed the handshake, or null without a connection. Unlike the addresses
+    /// that a caller announces, it is known to be a node's peer port.
+    /// </summary>
+    public EndPoint? ConnectedTo => IsConnected ? _connectedTo : null;
 
     /// <summary>The node through which this link connects, or none if it is the direct link.</summary>
     public NodeId Relay { get; }
@@ -388,7 +394,7 @@ internal sealed class PeerLink
             if (Relay != NodeId.None) _transport.Tunnels.Request(socket, Relay, new() { NodeId = _node.Value });
             if (tls is not null) secure = PeerTls.Call(socket, tls, _node);
             Greet(socket, secure);
-            socket.Blocking = false;
+            (socket.Blocking, _connectedTo) = (false, socket.RemoteEndPoint);
             PeerLogMessages.LinkUp(_logger, _node.Value, address);
             return (socket, secure);
         }

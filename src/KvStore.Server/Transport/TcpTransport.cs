@@ -200,6 +200,11 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         foreach (var link in links) link.Join();
     }
 
+    internal bool IsInMap(NodeId node)
+    {
+        lock (_lock) return _peers.ContainsKey(node);
+    }
+
     internal void ReportUnreachable(NodeId node) => _receiver?.Unreachable(node);
 
     internal bool HasRoomToQueue(long linkBytes) => Queues.HasRoom(linkBytes, _published.Count);

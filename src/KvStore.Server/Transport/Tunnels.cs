@@ -19,8 +19,8 @@ internal sealed class Tunnels(TcpTransport transport)
 
     /// <summary>Connects to a relay's peer port. The next step is <see cref="Request"/>.</summary>
     /// <exception cref="SocketException">The relay cannot be reached.</exception>
-    public Socket ConnectToRelay(NodeId relay) => PeerSockets.Connect(
-        transport.LinkTo(relay)?.Addresses ?? throw new SocketException((int)SocketError.HostNotFound), transport);
+    public Socket ConnectToRelay(NodeId relay) => PeerSockets.Connect(new PeerAddresses(
+        [PeerPortOf(relay) ?? throw new SocketException((int)SocketError.HostUnreachable)]), transport);
 
     /// <summary>Asks the relay to extend the connection. The socket then behaves as if it led to the target.</summary>
     /// <exception cref="IOException">The relay has refused.</exception>
@@ -74,6 +74,8 @@ internal sealed class Tunnels(TcpTransport transport)
         }
     }
 
+    private string? PeerPortOf(NodeId node) => transport.LinkTo(node)?.ConnectedTo?.ToString();
+
     private (Socket? Socket, string Refusal) ConnectOnward(Hello hello, int carried)
     {
         var (caller, node) = (new NodeId(hello.NodeId), new NodeId(hello.Tunnel.NodeId));
@@ -82,18 +84,17 @@ internal sealed class Tunnels(TcpTransport transport)
             return (null, $"another process is connected as node {caller}");
         // The other half of the port's connections remains for this node's own links.
         if (carried > transport.Limit?.Max / 2) return (null, "it has reached its limit of relayed connections");
-        if (transport.LinkTo(node) is not { IsConnected: true } link)
-            return (null, $"it has no direct connection to node {node}");
-        var addresses = !hello.Tunnel.ToClientPort ? link.Addresses
-            : transport.ClientAddressOf(node) is { Length: > 0 } address ? new PeerAddresses([address]) : null;
-        if (addresses is null) return (null, $"it knows no client address of node {node}");
+        if (!transport.IsInMap(node)) return (null, $"node {node} is not in its cluster map");
+        if (PeerPortOf(node) is not { } peerPort) return (null, $"it has no direct connection to node {node}");
+        if ((hello.Tunnel.ToClientPort ? transport.ClientAddressOf(node) : peerPort) is not { Length: > 0 } address)
+            return (null, $"it knows no client address of node {node}");
         try
         {
-            return (PeerSockets.Connect(addresses, transport), "");
+            return (PeerSockets.Connect(new PeerAddresses([address]), transport), "");
         }
         catch (Exception e) when (e is SocketException or FormatException)
         {
-            return (null, $"it cannot reach node {node} at {addresses.Current}: {e.Message}");
+            return (null, $"it cannot reach node {node} at {address}: {e.Message}");
         }
     }
 }

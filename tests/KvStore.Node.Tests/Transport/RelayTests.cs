@@ -48,6 +48,17 @@ public sealed class RelayTests
         Assert.False(first.Links.HasFailed(Second, first.Links.RelayOf(Second)));
     }
 
+    [Theory, InlineData(3), InlineData(4), InlineData(5)]
+    public void The_relays_are_tried_in_turn_until_one_accepts(ulong accepting)
+    {
+        using var world = VirtualCluster.Started(seed: 8, nodes: 5);
+        world.Network.RefusingRelays.UnionWith(world.Nodes.Select(node => node.Id).Where(id => id.Value != accepting));
+        world.Network.Isolate(First, [Second]);
+        world.RunFor(2 * Target);
+
+        Assert.Equal(accepting, LinkOf(world, First, Second).RelayedVia.Value);
+    }
+
     [Fact]
     public void A_node_that_dies_freezes_or_is_isolated_causes_no_relaying()
     {

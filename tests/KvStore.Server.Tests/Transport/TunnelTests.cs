@@ -4,6 +4,7 @@ using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tls;
+using KvStore.Server.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Transport;
@@ -68,6 +69,23 @@ public sealed class TunnelTests : IDisposable
     }
 
     [Fact]
+    public void A_relay_connects_to_the_address_that_works_and_not_to_one_that_was_announced_since()
+    {
+        var announced = default(string);
+        using End first = new(1, "cluster"), relay = new(3, "cluster"),
+            second = new(2, "cluster") { AdjustHello = hello => hello.PeerAddress = announced ?? hello.PeerAddress };
+        Connect(first, second, relay);
+        announced = _nowhere.EndPoint.ToString();
+        using var connection = second.Transport.Tunnels.ConnectToRelay(Relay);
+        PeerSockets.Greet(connection, tls: null, second.Transport.HelloTo(Relay));
+
+        first.Transport.Relay(Second, Relay);
+
+        first.SendUntilReceived(second);
+        Assert.Equal(Relay, first.Transport.RelayOf(Second));
+    }
+
+    [Fact]
     public async Task A_tunnel_leads_to_the_client_port_that_the_relay_knows()
     {
         using var port = new TcpListener(IPAddress.Loopback, 0);
@@ -88,7 +106,8 @@ public sealed class TunnelTests : IDisposable
 
     [Theory]
     [InlineData(1, 2, "node 1 was removed")]
-    [InlineData(0, 7, "no direct connection to node 7")]
+    [InlineData(0, 7, "node 7 is not in its cluster map")]
+    [InlineData(0, 9, "no direct connection to node 9")]
     [InlineData(0, 2, "no client address of node 2")]
     public async Task A_relay_says_why_it_refuses(ulong removed, ulong target, string reason)
     {
@@ -119,7 +138,7 @@ public sealed class TunnelTests : IDisposable
 
     private void Connect(End first, End second, End relay)
     {
-        relay.Start([]);
+        relay.Start([first, second, _nowhere]);
         second.Start([relay]);
         first.Start([relay]);
         foreach (var end in (End[])[first, second])

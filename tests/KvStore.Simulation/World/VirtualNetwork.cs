@@ -22,6 +22,9 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
     /// <summary>Whether nodes can open tunnels. Without them, a cut link has the effect that it has in 0.7.0.</summary>
     public bool Relays { get; set; } = true;
 
+    /// <summary>The nodes that refuse to carry tunnels.</summary>
+    public HashSet<NodeId> RefusingRelays { get; } = [];
+
     /// <summary>Called for each arriving frame. Returning false drops the frame.</summary>
     public Func<NodeId, NodeId, PeerFrame, bool>? Filter { get; set; }
 
@@ -277,7 +280,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
         public NodeId RelayOf(NodeId node) =>
             _relays.TryGetValue(node, out var relay) && network.Relays && IsConnected(relay) && IsConnected(node)
-                ? relay : NodeId.None;
+            && !network.RefusingRelays.Contains(relay) ? relay : NodeId.None;
 
         public void Receive(IFrameReceiver receiver) => Receiver = receiver;
 
