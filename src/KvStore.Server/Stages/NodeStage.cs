@@ -34,7 +34,7 @@ internal sealed class NodeStage : IDisposable
         {
             Crashed = (worker, e) => fail(worker.Name, e), Stalls = instruments.Stalls,
         };
-        instruments.StartedWorkers = _workers.Workers;
+        (instruments.StartedWorkers, instruments.Stalls.Overdue) = (_workers.Workers, _workers.Overdue);
         try
         {
             var memory = PlanMemory(gauge.LimitBytes);

@@ -37,6 +37,21 @@ public sealed class StallTests
     }
 
     [Fact]
+    public void A_sync_during_which_the_process_was_stopped_is_not_blamed_on_the_disk()
+    {
+        _monitor.Overdue = () => Ms(280);
+        var timer = _monitor.StartTimer();
+        _clock.Advance(Ms(300));
+        _monitor.IterationEnded(new Worker { Role = WorkerRole.Log }, timer);
+        _clock.Advance(Ms(5000));
+
+        Assert.DoesNotContain("disk", CountedCauses());
+        Assert.True(_monitor.Explains(age: Ms(5000), length: Ms(300), longest: Ms(300)));
+        Assert.False(_monitor.Explains(age: Ms(5000), length: Ms(900), longest: Ms(900)));
+        Assert.False(_monitor.Explains(age: Ms(1000), length: Ms(300), longest: Ms(300)));
+    }
+
+    [Fact]
     public void A_pause_that_several_workers_see_is_counted_once()
     {
         _clock.Advance(Ms(300));

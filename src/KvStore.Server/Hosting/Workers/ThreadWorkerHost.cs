@@ -33,6 +33,12 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
         lock (_threads) return _threads.ConvertAll(thread => thread.Worker);
     }
 
+    /// <summary>Returns the longest time for which an idle worker has been due without running.</summary>
+    public TimeSpan Overdue()
+    {
+        lock (_threads) return _threads.Select(thread => thread.Overdue).Append(TimeSpan.Zero).Max();
+    }
+
     public IWakeup Start(IWorker worker)
     {
         var thread = new WorkerThread(this, worker);

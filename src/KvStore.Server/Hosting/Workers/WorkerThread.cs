@@ -37,6 +37,11 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
 
     public IWorker Worker => worker;
 
+    /// <summary>How long the worker has been due without running. Background workers do not count.</summary>
+    public TimeSpan Overdue => _stalls is not null && Volatile.Read(ref _state) == Idle
+        && Volatile.Read(ref _due) is not long.MaxValue and var due && Volatile.Read(ref _sleepsUntil) == due
+            ? host.Time.Now - new MonotonicTime(due) : TimeSpan.Zero;
+
     public void Start()
     {
         _thread = new Thread(Loop) { IsBackground = true, Name = worker.Name };

@@ -27,13 +27,20 @@ internal sealed class Stall
         .AggregateBy(part => part.Cause, TimeSpan.Zero, (sum, part) => sum + part.Time)
         .OrderByDescending(part => part.Value).Select(part => (part.Key, part.Value));
 
+    /// <summary>The time for which the thread could not run at all, so that any work would have been slow.</summary>
+    public TimeSpan Paused => _parts
+        .Where(part => part.Cause is StallCause.GarbageCollection or StallCause.CpuWait or StallCause.Suspended)
+        .Aggregate(TimeSpan.Zero, (sum, part) => sum + part.Time);
+
     /// <summary>
     /// Attributes a worker's long iteration to its causes. It assumes that a worker spends little time in the kernel
     /// except for page faults and I/O.
     /// </summary>
-    public static Stall OfIteration(IWorker worker, TimeSpan duration, in ThreadUsage usage)
+    /// <param name="paused">The time for which the whole process is known not to have run.</param>
+    public static Stall OfIteration(IWorker worker, TimeSpan duration, in ThreadUsage usage, TimeSpan paused = default)
     {
         var stall = new Stall(worker.Name, duration, usage);
+        stall.Attribute(StallCause.Suspended, paused - usage.GarbageCollection - usage.CpuWait);
         var work = worker.Role == WorkerRole.Apply ? StallCause.Apply : StallCause.Cpu;
         stall.Attribute(StallCause.Disk, usage.Disk);
         stall.Attribute(usage.MinorFaults + usage.MajorFaults > 0 ? StallCause.PageFault : work, usage.SystemCpu);

@@ -1,7 +1,9 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text.Json;
+using KvStore.Node.Measures;
 using KvStore.Node.Workers;
+using KvStore.Raft;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Telemetry.Stalls;
@@ -27,16 +29,25 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
     private (long End, TimeSpan Duration)? _lastStall;
     private (long Timestamp, TimeSpan Duration)? _lastLogged;
     private long _withheld;
+    // Guarded by _lock. The recent periods in which threads could not run, by the time since the clock's origin.
+    private readonly SlowSyncs _pauses = new();
 
     /// <summary>Receives the description and the duration of every counted stall, logged or not.</summary>
     public Action<string, TimeSpan>? Counted { get; init; }
+
+    /// <summary>
+    /// Returns how long an idle worker has been due without running. The first thread that resumes after a pause of
+    /// the process would otherwise blame its own work, such as a sync.
+    /// </summary>
+    public Func<TimeSpan> Overdue { get; set; } = static () => TimeSpan.Zero;
 
     public StallTimer StartTimer() => new(clock);
 
     public void IterationEnded(IWorker worker, in StallTimer timer)
     {
-        if (timer.Elapsed is var elapsed && elapsed > Threshold)
-            Report(Stall.OfIteration(worker, elapsed, timer.ReadUsage()));
+        if (timer.Elapsed is var elapsed && elapsed <= Threshold) return;
+        var overdue = Overdue();
+        Report(Stall.OfIteration(worker, elapsed, timer.ReadUsage(), overdue > Threshold ? overdue : TimeSpan.Zero));
     }
 
     public void SleepEnded(IWorker worker, in StallTimer timer, TimeSpan planned)
@@ -56,6 +67,8 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
         lock (_lock)
         {
             var now = clock.GetTimestamp();
+            _pauses.Begin(TimeOf(now) + -stall.Paused);
+            _pauses.End(TimeOf(now));
             // Stalls that end this close together overlap, so they count as one unless the later stall is much longer.
             if (_lastStall is { } last && clock.GetElapsedTime(last.End, now) <= Threshold
                 && stall.Duration <= last.Duration + Threshold)
@@ -72,6 +85,23 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
         if (isLogged) ServerLogMessages.Stalled(logger, stall.Worker, total, causes, withheld);
     }
 
+    /// <summary>
+    /// Whether a pause of the process explains the slowest operation of a period. A late timer shows a pause only from
+    /// its due time on, so the operation may have taken up to <see cref="Threshold"/> longer.
+    /// </summary>
+    /// <param name="age">The time since the end of the period.</param>
+    /// <param name="length">The length of the period.</param>
+    /// <param name="longest">The duration of the slowest operation.</param>
+    public bool Explains(TimeSpan age, TimeSpan length, TimeSpan longest)
+    {
+        lock (_lock)
+        {
+            var now = TimeOf(clock.GetTimestamp());
+            return _pauses.Read(now).Exists(pause => now - pause.Begin > age && now - pause.End < age + length
+                && longest <= pause.Longest + Threshold);
+        }
+    }
+
     public IEnumerable<Measurement<long>> MeasureCounts()
     {
         lock (_lock) return [.. Causes.Select(cause => new Measurement<long>(_counts[(int)cause], LabelOf(cause)))];
@@ -82,6 +112,8 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
         lock (_lock)
             return [.. Causes.Zip(_times, (cause, time) => new Measurement<double>(time.TotalSeconds, LabelOf(cause)))];
     }
+
+    private MonotonicTime TimeOf(long timestamp) => new MonotonicTime(0) + clock.GetElapsedTime(0, timestamp);
 
     private bool TryReserveLogLine(TimeSpan duration, long now, out long withheld)
     {
