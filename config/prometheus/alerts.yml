@@ -73,6 +73,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running but is not ready to serve requests."
           runbook: docs/operating/monitoring.md#kvstorenotready
+      - alert: KvStoreNodeSick
+        expr: kvstore_problem{kind=~"hanging_disk|slow_disk|starved_cpu|long_gc"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has diagnosed {{ $labels.kind }}. Run kvctl doctor."
+          runbook: docs/operating/monitoring.md#kvstorenodesick
+      - alert: KvStoreLinkFaulty
+        expr: kvstore_problem{kind=~"cut_link|one_way_link|packet_loss|slow_links"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has diagnosed {{ $labels.kind }}. Run kvctl doctor."
+          runbook: docs/operating/monitoring.md#kvstorelinkfaulty
       - alert: KvStoreReplicaStopped
         expr: kvstore_replica_stopped == 1
         labels: { severity: warning }

@@ -137,6 +137,7 @@ internal static class Kvctl
         group.Add(EncryptionCommand.Build(builder));
 
         group = new CommandGroup(root, "Diagnose and measure");
+        group.Add(DoctorCommand.Build(builder));
         group.Add(TopCommand.Build(builder));
         group.Add(SlowCommand.Build(builder));
         group.Add(EventsCommand.Build(builder));

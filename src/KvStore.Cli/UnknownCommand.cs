@@ -15,6 +15,7 @@ internal sealed record UnknownCommand(string Word, int Index, Command Parent)
         (["list", "ls", "keys"], "scan"), (["increment", "incrby", "decr"], "incr"), (["expire", "persist"], "ttl"),
         (["transaction"], "txn"), (["compaction"], "compact"), (["member", "members", "nodes"], "node list"),
         (["status", "health", "endpoint", "ping", "info"], "cluster status"), (["snapshot"], "backup create"),
+        (["diagnose", "problems"], "doctor"),
         (["auth"], "user init"), (["move-leader"], "transfer"), (["repl", "interactive"], "shell"),
     ];
 

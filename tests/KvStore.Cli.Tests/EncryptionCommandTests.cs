@@ -31,7 +31,7 @@ public sealed class EncryptionCommandTests
         async Task<(int ExitCode, bool Warns)> RunAsync(string command)
         {
             var run = await CliRun.OfAsync([.. command.Split(' '), "--timeout", "60s"], nodes.Endpoints[0]);
-            return (run.ExitCode, run.Error.Contains("node 3 stores plaintext", StringComparison.Ordinal));
+            return (run.ExitCode, run.Error.Contains("node 3 stores plaintext", StringComparison.OrdinalIgnoreCase));
         }
     }
 }

@@ -47,13 +47,14 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
-  test("a node that is slow to respond is not reported as down", async () => {
+  test("a frozen node is not reported as down", async () => {
     const page = await cluster.open("node?id=1");
     await page.getByRole("definition").getByRole("link", { name: "Node 2" }).waitFor();
     await cluster.kvctl("local", "pause", "2");
     try {
       await page.goto(`${cluster.origin}/#/overview`);
-      assert.equal(await page.getByRole("status").getByText(/^Node 2 /).textContent(), "Node 2 is slow to respond.");
+      await page.getByRole("status").getByText("Node 2 keeps its connections open, but is silent.").waitFor();
+      assert.equal(await page.getByText("Node 2 is down.").count(), 0);
     } finally {
       await cluster.kvctl("local", "resume", "2");
     }
@@ -308,7 +309,8 @@ describe("a cluster without users", () => {
     const page = await cluster.browser.newPage();
     await page.route("**/api/overview", async route => route.fulfill({ json: {
       ...await (await route.fetch()).json(),
-      problems: [{ isCritical: true, text: "A disk is full.", remedy: "", runbook: "KvStoreDiskFull", node: 1 }],
+      problems: [{ isCritical: true, text: "A disk is full.", evidence: "", effect: "", remedy: "", command: "",
+        runbook: "KvStoreDiskFull", nodes: [1] }],
     } }));
     await page.goto(cluster.origin);
     await page.getByRole("link", { name: "Runbook: KvStoreDiskFull" }).click({ timeout: 90_000 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { test } from "node:test";
 import { Cluster } from "./cluster.js";
@@ -42,6 +43,35 @@ test("kvctl top, kvctl slow and the console name a hot key, a slow disk and a he
     await until(cluster, ["slow"], new RegExp(diskCause));
     await rowOf(slowCalls, "Calls slower than", diskCause).waitFor();
     await rowOf(slowCalls, "Calls slower than", new RegExp(lockCause)).waitFor();
+  } finally {
+    for (const each of processes) each.kill();
+    await cluster.stop();
+  }
+});
+
+test("the overview shows a one-way link in the matrix, and a hanging disk in the chart of sync latency", async () => {
+  const cluster = await Cluster.start();
+  /** @type {import("node:child_process").ChildProcess[]} */
+  const processes = [];
+  try {
+    const page = await cluster.open("overview");
+    const cell = (/** @type {number} */ from, /** @type {number} */ to) =>
+      page.locator(".card", { has: page.getByRole("heading", { name: "Links" }) })
+        .locator(`tbody tr:nth-child(${from}) td:nth-child(${to + 1})`);
+    await cell(1, 3).getByText(/^[\d.]+ ms$/).waitFor();
+
+    // Node 3 can still connect to the other nodes. The rule exists only in this test's network namespace.
+    execFileSync("nft", ["table ip cut { chain input { type filter hook input priority 0; tcp dport 7203 drop; }; }"]);
+    await cell(1, 3).getByText(/^cut/).waitFor();
+    await page.getByText("The link from node 1 to node 3 is cut in that direction only.").waitFor();
+    assert.doesNotMatch(await cell(3, 1).innerText() + await cell(1, 2).innerText(), /cut/);
+    execFileSync("nft", ["delete table ip cut"]);
+    await cell(1, 3).getByText(/^[\d.]+ ms$/).waitFor();
+
+    processes.push(await cluster.stallDisk(2), cluster.background("bench", "put", "--rate", "10", "--operations", "9000"));
+    await page.getByText("The disk of node 2 hangs.").waitFor();
+    await page.locator(".card", { has: page.getByRole("img", { name: /Sync latency/ }) })
+      .getByText(/^(\d{4}|\d+k) ms$/).waitFor();
   } finally {
     for (const each of processes) each.kill();
     await cluster.stop();

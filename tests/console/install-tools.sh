@@ -5,6 +5,7 @@ missing=()
 command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
 command -v npm >/dev/null || missing+=(nodejs npm)
 command -v strace >/dev/null || missing+=(strace)
+PATH=$PATH:/usr/sbin command -v nft >/dev/null || missing+=(nftables)
 [ ${#missing[@]} -gt 0 ] || exit 0
 export DEBIAN_FRONTEND=noninteractive
 install() { apt-get install -y -q --no-install-recommends "${missing[@]}"; }

@@ -3,7 +3,8 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"
-for program in node npm chromium strace; do
+PATH=$PATH:/usr/sbin:/sbin
+for program in node npm chromium strace nft; do
   command -v $program >/dev/null || { echo "skipped console: $program is missing (tests/console/install-tools.sh)"; exit 0; }
 done
 "${unshare[@]}" --net true 2>/dev/null || { echo "skipped console: no network namespace can be made here"; exit 0; }

@@ -57,6 +57,7 @@ elsewhere() {
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh tests these.
     docker*|*localhost:8301*) ;;                               # container.sh tests these.
     *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # These run only if they are installed.
+    "kvctl doctor"*) ;;                                        # doctor.sh runs it. A busy machine is a problem.
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
     "kvctl check"*|"tools/kvctl check"*) ;;                    # check.sh tests these.

@@ -34,17 +34,17 @@ internal static class ClusterCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken);
         var map = await client.Cluster.MapAsync(cancellationToken);
-        var states = await NodeStates.AskAsync(client, map, cancellationToken);
+        var (asking, diagnosing) =
+            (NodeStates.AskAsync(client, map, cancellationToken), DescribeProblemsAsync(client, cancellationToken));
+        await Task.WhenAll(asking, diagnosing);
+        var states = await asking;
         context.Print(
             CommandOutput.List(
                 ["node", "address", "state", "leads", "replicas", "keys", "wal_bytes", "uptime_s", "release",
                     "newest_cluster_version", "runtime"],
                 states.Select(s => s.Row)));
         if (StandbyStatus.Explain(map.Role) is { } role) context.Console.Error.WriteLine($"kvctl: {role}");
-        EncryptionCommand.WarnOfMissingKeys(states, context.Console.Error);
-        foreach (var state in states)
-            foreach (var warning in state.Status?.Warnings ?? [])
-                context.Console.Error.WriteLine($"kvctl: node {state.Node.Id}: {warning}");
+        foreach (var line in await diagnosing) context.Console.Error.WriteLine($"kvctl: {Printers.Cell(line)}");
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
                 + (recovery.LostNodes.Count == 0 ? "of a lost group"
@@ -53,6 +53,23 @@ internal static class ClusterCommand
             || map.Groups.Any(group => group.IsUnreachable))
             await WarnOfKeyspacesAsync(client, context.Console.Error, cancellationToken);
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
+    }
+
+    /// <summary>Omits the problems of keyspaces, which are reported with their reasons instead.</summary>
+    private static async Task<IEnumerable<string>> DescribeProblemsAsync(KvClient client,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            var problems = await client.Cluster.Diagnostics.FindProblemsAsync(NodeStates.AskTimeout, cancellationToken);
+            return problems.Where(problem => problem.Kind is not ("placement_violated" or "keyspace_unavailable"))
+                .Select(problem => $"{problem.Summary} {problem.Evidence}")
+                .Concat(problems.Count > 0 ? ["`kvctl doctor` gives the effects and the remedies"] : []);
+        }
+        catch (KvException e)
+        {
+            return [$"the cluster could not be checked for problems: {e.Message}"];
+        }
     }
 
     /// <summary>Reports the keyspaces that are unavailable or do not meet their placement policies.</summary>

@@ -37,7 +37,7 @@ internal static class EncryptionCommand
     /// Warns of the nodes that have no key while another node encrypts, and returns their ids. A node that is still
     /// decrypting its files has a key.
     /// </summary>
-    public static List<ulong> WarnOfMissingKeys(NodeState[] states, TextWriter error)
+    private static List<ulong> WarnOfMissingKeys(NodeState[] states, TextWriter error)
     {
         if (!states.Any(state => state.Status?.Encryption is { IsEnabled: true })) return [];
         var nodes = states.Where(state => state.Status is { Encryption: null or { KeyId: "" } })

@@ -29,7 +29,7 @@ internal sealed record NodeState(KvNode Node, KvNodeStatus? Status)
 
 internal static class NodeStates
 {
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Returns the cluster map with the leaders filled in. A node knows only the leaders of its own groups, so the

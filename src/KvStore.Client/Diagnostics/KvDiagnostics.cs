@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Routing;
+using KvStore.Protocol.Problems;
 using KvStore.Protocol.Queues;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
@@ -20,6 +21,25 @@ public sealed class KvDiagnostics
         (_client, Nodes) = (client, new ClientNodes(dispatcher.Connections, dispatcher.Topology));
 
     internal NodeFanOut Nodes { get; }
+
+    /// <summary>
+    /// Returns the cluster's current problems, with the critical ones first, as <c>kvctl doctor</c> prints them. The
+    /// list is empty if nothing is wrong. A node that does not respond is one of the problems.
+    /// </summary>
+    /// <param name="nodeTimeout">How long to wait for each node, or null for the client's timeout.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">The timeout is not positive, or exceeds a day.</exception>
+    /// <exception cref="KvPermissionDeniedException">The caller may not see metrics.</exception>
+    public async Task<IReadOnlyList<KvProblem>> FindProblemsAsync(TimeSpan? nodeTimeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (nodeTimeout is { Ticks: <= 0 } or { TotalDays: > 1 })
+            throw new KvInvalidArgumentException("The timeout for a node must be positive, and at most a day.");
+        var report = await SurveyAsync("diagnosis",
+            (nodes, timeout) => new ClusterSurvey(nodes, nodeTimeout ?? timeout).ReadAsync(cancellationToken),
+            cancellationToken).ConfigureAwait(false);
+        return [.. ClusterProblems.Find(report).Select(problem => new KvProblem(problem))];
+    }
 
     /// <summary>
     /// Lists the elections, moves, membership changes, repairs and stalls of the whole cluster as one timeline. Each

@@ -54,7 +54,7 @@ internal sealed record SlowCallExplanation(ulong Node, DateTimeOffset Time, Time
         };
     }
 
-    private static string KeyOf(ReportedKey key) => key.Hidden ? "a hidden key"
+    public static string KeyOf(ReportedKey key) => key.Hidden ? "a hidden key"
         : System.Text.Unicode.Utf8.IsValid(key.Key.Span)
             ? $"'{Encoding.UTF8.GetString(key.Key.Span)}{(key.Hash == 0 ? "" : "…")}'"
             : $"0x{Convert.ToHexStringLower(key.Key.Span)}{(key.Hash == 0 ? "" : "…")}";

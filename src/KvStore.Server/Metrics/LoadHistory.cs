@@ -11,15 +11,17 @@ internal sealed class LoadHistory : IDisposable
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), Length = TimeSpan.FromMinutes(15);
 
     private readonly OperationCounts _operations;
+    private readonly NodeWorkerMetrics _workers;
     private readonly Func<double> _diskFreeBytes;
     private readonly ITimeSource _time;
     private readonly ITimer _timer;
     private readonly Queue<(MonotonicTime Time, LoadSample Sample)> _samples = new();
-    private (MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu) _previous;
+    private Reading _previous;
 
-    public LoadHistory(OperationCounts operations, Func<double> diskFreeBytes, ITimeSource time)
+    public LoadHistory(OperationCounts operations, NodeWorkerMetrics workers, Func<double> diskFreeBytes,
+        ITimeSource time)
     {
-        (_operations, _diskFreeBytes, _time) = (operations, diskFreeBytes, time);
+        (_operations, _workers, _diskFreeBytes, _time) = (operations, workers, diskFreeBytes, time);
         _previous = Totals();
         _timer = Ambient.Time.CreateTimer(_ => Record(), null, Interval, Interval);
     }
@@ -43,12 +45,14 @@ internal sealed class LoadHistory : IDisposable
             var seconds = (current.Time - _previous.Time).TotalSeconds;
             if (seconds <= 0) return;
             long[] counts = [.. current.Durations.Zip(_previous.Durations, (after, before) => after - before)];
-            _samples.Enqueue((current.Time, new LoadSample
+            var sample = new LoadSample
             {
                 OperationsPerSecond = counts.Sum() / seconds, P99Seconds = P99(counts),
                 ErrorsPerSecond = (current.Errors - _previous.Errors) / seconds, DiskFreeBytes = diskFreeBytes,
                 CpuCores = (current.Cpu - _previous.Cpu).TotalSeconds / seconds, ResidentBytes = Environment.WorkingSet,
-            }));
+            };
+            if (SyncLatency(current) is { } sync) sample.SyncSeconds = sync.TotalSeconds;
+            _samples.Enqueue((current.Time, sample));
             _previous = current;
             while (current.Time - _samples.Peek().Time > Length) _samples.Dequeue();
         }
@@ -72,6 +76,15 @@ internal sealed class LoadHistory : IDisposable
         }
     }
 
+    /// <summary>A running sync counts too, because a disk that hangs completes none.</summary>
+    private TimeSpan? SyncLatency(Reading current)
+    {
+        var syncs = current.Syncs - _previous.Syncs;
+        TimeSpan? mean = syncs > 0 ? (current.SyncTime - _previous.SyncTime) / syncs : null;
+        return _workers.SlowSyncs.Read(current.Time) is [.., { IsRunning: true } running] && !(mean > running.Longest)
+            ? running.Longest : mean;
+    }
+
     private static double P99(long[] counts)
     {
         var remaining = Math.Ceiling(counts.Sum() * 0.99);
@@ -81,11 +94,15 @@ internal sealed class LoadHistory : IDisposable
         return DurationHistogram.Bounds[^1];
     }
 
-    private (MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu) Totals()
+    private Reading Totals()
     {
         var totals = new long[DurationHistogram.Bounds.Length + 1];
         foreach (var (_, durations) in _operations.Durations)
             foreach (var (bucket, count) in durations.Read().Index()) totals[bucket] += count;
-        return (_time.Now, totals, _operations.Failures.Sum(failure => failure.Count), Environment.CpuUsage.TotalTime);
+        return new Reading(_time.Now, totals, _operations.Failures.Sum(failure => failure.Count),
+            Environment.CpuUsage.TotalTime, _workers.LogSyncs.Read().Sum(), _workers.LogSyncs.Sum);
     }
+
+    private sealed record Reading(MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu, long Syncs,
+        TimeSpan SyncTime);
 }

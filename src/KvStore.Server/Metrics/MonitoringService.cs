@@ -1,15 +1,21 @@
 using System.Globalization;
 using KvStore.Protocol.V1;
+using KvStore.Server.Diagnostics;
+using KvStore.Server.Diagnostics.Top;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Metrics;
 
 /// <summary>Implements kvstore.v1.Monitoring.</summary>
-internal sealed class MonitoringService(MetricReader metrics, LoadHistory history)
+internal sealed class MonitoringService(MetricReader metrics, LoadHistory history, VitalsMeter vitals, TopReports top)
 {
-    public Task<MetricsResponse> Metrics(MetricsRequest request, RequestContext context) =>
-        Task.FromResult(request.History
-            ? new MetricsResponse { Samples = { history.Read() } } : new MetricsResponse { Gauges = { Gauges() } });
+    public Task<MetricsResponse> Metrics(MetricsRequest request, RequestContext context)
+    {
+        var response = request.History
+            ? new MetricsResponse { Samples = { history.Read() } } : new MetricsResponse { Gauges = { Gauges() } };
+        if (request.Vitals) response.Vitals = new NodeVitals(vitals.Read()) { Load = top.ReadHottestKeys(context) };
+        return Task.FromResult(response);
+    }
 
     private IEnumerable<Gauge> Gauges() =>
         from family in metrics.Read()

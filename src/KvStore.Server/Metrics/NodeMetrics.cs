@@ -7,6 +7,7 @@ using KvStore.Node.Workers;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Audit;
+using KvStore.Server.Diagnostics;
 using KvStore.Server.Hosting;
 using KvStore.Server.Platform;
 using KvStore.Server.RateLimits;
@@ -132,6 +133,8 @@ internal sealed class NodeMetrics : IDisposable
         "1 if the node encrypts new files. Investigate if it differs between the nodes.");
 
     public void DescribeQueues(QueueMetrics queues) => queues.Describe(_meter);
+
+    public void DescribeProblems(VitalsMeter vitals) => ProblemMetrics.Describe(_meter, _node.Id, vitals);
 
     public void DescribeStalls(StallMonitor stalls)
     {

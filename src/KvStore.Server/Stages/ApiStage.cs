@@ -63,12 +63,16 @@ internal sealed class ApiStage : IAsyncDisposable
             _access = _opened.Add(new NodeAccess(node, ranges, router, options, time, rateLimiter, audit,
                 environment.WallClock, ports.Tls, environment.Loggers));
             var calls = new CallRecorder(instruments.Slow, time);
-            var load = _opened.Add(new LoadHistory(instruments.Operations, () => disk.Free(), time));
-            var monitoring = new MonitoringService(_metrics.Reader, load);
+            var load =
+                _opened.Add(new LoadHistory(instruments.Operations, instruments.Workers, () => disk.Free(), time));
+            var vitals = _opened.Add(new VitalsMeter(node, transport, instruments.Settings, time));
+            _metrics.DescribeProblems(vitals);
+            var top = new TopReports(node, calls, new PrefixSizes(node, time), _access.Gate);
+            var monitoring = new MonitoringService(_metrics.Reader, load, vitals, top);
             var diagnostics = new DiagnosticsService(environment.WallClock,
-                new NodeInspection(node.Id, instruments.Journal, instruments.Settings, _metrics.Reader),
-                new TopReports(node, calls, new PrefixSizes(node, time), _access.Gate),
-                new SlowReports(node, instruments.Slow, instruments.Workers.SlowSyncs, _access.Gate, time));
+                new NodeInspection(node.Id, instruments.Journal, instruments.Settings, _metrics.Reader), top,
+                new SlowReports(node, instruments.Slow, instruments.Workers.SlowSyncs, instruments.Stalls,
+                    _access.Gate, time));
             _web = ports.BuildClientHost(node, environment.Loggers, drainTimeout);
             _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls,
                 (monitoring, diagnostics), disk, time, _web.Lifetime.ApplicationStopping, environment.Encryption));

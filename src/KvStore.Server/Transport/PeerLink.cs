@@ -274,6 +274,7 @@ internal sealed class PeerLink
             lock (_lock) (_socket, _tls, _compressor) = (socket, tls, compressor);
             // The direct link may not have noticed that it has lost frames.
             if (Relay != NodeId.None && !_isRetired) ReportLoss();
+            if (Relay == NodeId.None) Traffic.Connection = socket;
             Pump(socket, tls is not null, compressor);
             Disconnect();
             socket.Dispose();

@@ -1,9 +1,14 @@
+using System.Net.Sockets;
+
 namespace KvStore.Server.Transport;
 
 /// <summary>Counts the frames that were exchanged with one other node. Thread-safe.</summary>
 internal sealed class PeerTraffic
 {
     private long _sentBytes, _receivedBytes, _savedBytes, _droppedFrames, _receiveTicks;
+
+    /// <summary>The newest outgoing connection, for its TCP statistics. It may have been closed.</summary>
+    public Socket? Connection { get; set; }
 
     public long SentBytes => Interlocked.Read(ref _sentBytes);
     public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);

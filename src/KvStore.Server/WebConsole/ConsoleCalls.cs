@@ -8,7 +8,7 @@ namespace KvStore.Server.WebConsole;
 /// <summary>The gRPC clients for one console request. Every call passes the authorizer and the audit log.</summary>
 internal sealed class ConsoleCalls(CallInvoker invoker)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), NodeTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public Kv.KvClient Kv => new(invoker);
     public Watch.WatchClient Watch => new(invoker);
@@ -24,6 +24,9 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
 
     public static CallOptions Options => new(deadline: Ambient.UtcNow + Timeout);
 
+    /// <summary>The timeout of a call without which a page can still be shown.</summary>
+    public static TimeSpan NodeTimeout { get; } = TimeSpan.FromSeconds(2);
+
     /// <summary>
     /// The timeout for fetching a report from one node. It must exceed the time for which that node waits for its
     /// estimate of prefix sizes, which is part of the top report.
@@ -32,26 +35,26 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
 
     public Task<ClusterMap> MapAsync() => Cluster.GetMapAsync(new(), Options).ResponseAsync;
 
+    public NodeFanOut NodesOf(ClusterMap map) => new ConsoleNodes(invoker, map);
+
     public static Metadata HeadersFor(ulong node) => new() { { CallHeaders.Node, $"{node}" } };
 
     /// <summary>Makes a call on one node, like <see cref="TryAsync"/>.</summary>
-    public static Task<(T? Response, StatusCode Code)> AskNodeAsync<T>(ulong node,
-        Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
+    public static Task<T?> AskNodeAsync<T>(ulong node, Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
         TryAsync(options => call(options.WithHeaders(HeadersFor(node))));
 
     /// <summary>
     /// Makes a call that is optional for a page. The response is null if the call fails or times out.
     /// </summary>
-    public static async Task<(T? Response, StatusCode Code)> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call)
-        where T : class
+    public static async Task<T?> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call) where T : class
     {
         try
         {
-            return (await call(new CallOptions(deadline: Ambient.UtcNow + NodeTimeout)), StatusCode.OK);
+            return await call(new CallOptions(deadline: Ambient.UtcNow + NodeTimeout));
         }
         catch (RpcException e) when (e.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied))
         {
-            return (null, e.StatusCode);
+            return null;
         }
     }
 }

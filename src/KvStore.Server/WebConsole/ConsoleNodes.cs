@@ -5,7 +5,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.WebConsole;
 
 /// <summary>Reaches all nodes for a console request. This node forwards each call on behalf of the user.</summary>
-internal sealed class ConsoleNodes(CallInvoker invoker) : NodeFanOut
+/// <param name="known">The cluster map, if the request has already read it.</param>
+internal sealed class ConsoleNodes(CallInvoker invoker, ClusterMap? known = null) : NodeFanOut
 {
     public override Task<T> CallAsync<T>(QueriedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
         CallOptions options) =>
@@ -14,8 +15,8 @@ internal sealed class ConsoleNodes(CallInvoker invoker) : NodeFanOut
     protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var map = await new Cluster.ClusterClient(invoker).GetMapAsync(new(), deadline: Ambient.UtcNow + timeout,
-            cancellationToken: cancellationToken).ConfigureAwait(false);
+        var map = known ?? await new Cluster.ClusterClient(invoker).GetMapAsync(new(),
+            deadline: Ambient.UtcNow + timeout, cancellationToken: cancellationToken).ConfigureAwait(false);
         return map.Nodes.Select(node => (node.NodeId, node.ClientAddress));
     }
 }

@@ -25,7 +25,7 @@ internal static class LoadCharts
         var nodes = await Task.WhenAll(drawn.Select(async node => (node.NodeId,
             Samples: (await ConsoleCalls.AskNodeAsync(node.NodeId,
                 options => calls.Monitoring.MetricsAsync(new() { History = true }, options)).ConfigureAwait(false))
-                .Response?.Samples.ToArray() ?? []))).ConfigureAwait(false);
+                ?.Samples.ToArray() ?? []))).ConfigureAwait(false);
         // If there are less than 15 minutes of samples, shorten the time axis, so that the lines are not squeezed
         // against the right edge.
         var oldest = nodes.SelectMany(node => node.Samples).Select(sample => sample.AgeMs).DefaultIfEmpty().Max();
@@ -35,6 +35,8 @@ internal static class LoadCharts
             Draw("Requests", "per second", sample => sample.OperationsPerSecond, Enumerable.Sum),
             Draw("Latency, 99th percentile", "ms", sample => sample.P99Seconds * 1000, Enumerable.Max),
             Draw("Errors", "per second", sample => sample.ErrorsPerSecond, Enumerable.Sum),
+            Draw("Sync latency", "ms", sample => sample.HasSyncSeconds ? sample.SyncSeconds * 1000 : null,
+                Enumerable.Max),
             Draw("CPU time", "% of a core", sample => sample.HasCpuCores ? sample.CpuCores * 100 : null,
                 Enumerable.Max),
             Draw("Memory", "MiB", sample => sample.HasResidentBytes ? sample.ResidentBytes / (1 << 20) : null,
@@ -58,8 +60,8 @@ internal static class LoadCharts
                 model.Series.Add(line);
             }
             var newest = nodes.SelectMany(node => node.Samples.TakeLast(1)).Select(value).OfType<double>().ToList();
-            return new ChartView(title, newest.Count == 0 ? "no data yet" : $"{Format(combine(newest))} {unit}",
-                SvgExporter.ExportToString(model, width: 380, height: 100, isDocument: false));
+            return new ChartView(title, newest.Count == 0 ? "no recent data" : $"{Format(combine(newest))} {unit}",
+                SvgExporter.ExportToString(model, width: 300, height: 100, isDocument: false));
         }
     }
 

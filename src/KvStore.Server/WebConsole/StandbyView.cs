@@ -8,8 +8,6 @@ namespace KvStore.Server.WebConsole;
 internal sealed record StandbyView(string Role, string SourceClusterId, DateTimeOffset? AppliedAt, long? LagSeconds,
     bool Promotable)
 {
-    private const int LagSecondsMax = 300;
-
     public static StandbyView? Of(ClusterRole? role) => role switch
     {
         null or { Kind: ClusterRoleKind.Primary } => null,
@@ -19,8 +17,4 @@ internal sealed record StandbyView(string Role, string SourceClusterId, DateTime
             DateTimeOffset.FromUnixTimeSeconds((long)role.AppliedSecond),
             StandbyMetrics.LagSeconds((long)role.AppliedSecond), Promotable: true),
     };
-
-    public IEnumerable<ProblemView> FindProblems() => Role == "read-only" || LagSeconds <= LagSecondsMax ? []
-        : [new(false, Promotable ? "The standby is behind." : "The standby cannot be promoted yet.",
-            "Make sure that `kvctl backup run` and `kvctl standby run` are running.", "KvStoreStandbyBehind")];
 }

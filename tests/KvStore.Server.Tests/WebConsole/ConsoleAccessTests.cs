@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using KvStore.Client.Users;
+using KvStore.Protocol.Problems;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
 
@@ -158,9 +159,7 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
     public async Task Every_problem_has_a_runbook_in_the_console()
     {
         var page = await fixture.Http.GetStringAsync($"http://{fixture.Node.Options.HttpAddress}/console/runbooks.md");
-        var source = await File.ReadAllTextAsync(
-            Path.Combine(TestPaths.Root, "src/KvStore.Server/WebConsole/ClusterProblems.cs"));
-        var names = source.Split('"').Where(text => text.StartsWith("KvStore", StringComparison.Ordinal)).ToList();
+        var names = Enum.GetValues<ProblemKind>().Select(Problem.RunbookOf).OfType<string>().ToList();
         Assert.NotEmpty(names);
         Assert.All(names, name => Assert.Contains($"\n### {name}\n\n", page, StringComparison.Ordinal));
     }

@@ -1,3 +1,4 @@
+using KvStore.Node.Measures;
 using KvStore.Server.Hosting;
 using KvStore.Server.Metrics;
 
@@ -9,10 +10,13 @@ public sealed class LoadHistoryTests
     public void A_sample_is_recorded_although_the_disk_cannot_be_read()
     {
         var operations = new OperationCounts();
-        using var history = new LoadHistory(operations, () => throw new IOException(), new BootTimeSource());
+        var workers = new NodeWorkerMetrics();
+        using var history = new LoadHistory(operations, workers, () => throw new IOException(), new BootTimeSource());
         operations.Of("put").Add(TimeSpan.FromMilliseconds(1), times: 99);
         operations.Of("get").Add(TimeSpan.FromSeconds(1));
+        workers.LogSyncs.Add(TimeSpan.FromMilliseconds(250), times: 2);
         history.Record();
+        Assert.Contains(history.Read(), sample => sample.SyncSeconds == 0.25);
         Assert.Contains(history.Read(), sample => sample is { P99Seconds: 0.001, DiskFreeBytes: 0 });
         Assert.All(history.Read(), sample => Assert.True(sample is { HasCpuCores: true, ResidentBytes: > 0 }));
     }

@@ -22,6 +22,16 @@ tests:
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreMajorityDown"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: [] }
+  - name: a node is starved, and then a link is cut
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_problem{instance="1",kind="starved_cpu"}', values: '0x1 1x4 0x15' }
+      - { series: 'kvstore_problem{instance="1",kind="cut_link"}', values: '0x9 1x4 0x7' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [{ labels: '{alertname="KvStoreNodeSick"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [{ labels: '{alertname="KvStoreLinkFaulty"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [] }
   - name: a request fails with an internal error
     interval: 15s
     input_series:

@@ -7,13 +7,15 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
+using KvStore.Server.Telemetry.Stalls;
 using KvStore.StateMachine.CrossRange;
 using PartKind = KvStore.StateMachine.Protos.Commands.PartKind;
 
 namespace KvStore.Server.Diagnostics.Slow;
 
 /// <summary>Implements Diagnostics.Slow from this node's in-memory records.</summary>
-internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, AccessGate gate, ITimeSource time)
+internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, StallMonitor stalls, AccessGate gate,
+    ITimeSource time)
 {
     private const int HeldLocksMax = 20;
 
@@ -31,7 +33,10 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
         // The ages are computed last, because the caller interprets them relative to the time of the response.
         var now = time.Now;
         foreach (var (call, record) in calls.Zip(response.Calls)) record.AgeUs = Microseconds(now - call.End);
-        response.Syncs.Add(syncs.Read(now).Select(period => new SlowSyncRecord
+        // Syncs that were slow only because the process was paused must not be blamed on the disk.
+        var periods = syncs.Read(now).Where(period =>
+            period.IsRunning || !stalls.Explains(now - period.End, period.End - period.Begin, period.Longest));
+        response.Syncs.Add(periods.Select(period => new SlowSyncRecord
         {
             AgeUs = Microseconds(now - period.End), PeriodUs = Microseconds(period.End - period.Begin),
             Syncs = (uint)period.Syncs, LongestUs = Microseconds(period.Longest), Running = period.IsRunning,

@@ -31,6 +31,15 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         return response;
     }
 
+    /// <summary>Returns the total, the busiest key and the most contended key. It does not wait for the disk.</summary>
+    public TopResponse ReadHottestKeys(RequestContext context)
+    {
+        var (request, names) =
+            (new TopRequest(), new KeyVisibilityFilter(gate, context.Caller, context.MethodName, node.Map));
+        var rates = RatesOf(request, FilterOf(request, names), limit: 1, names);
+        return new TopResponse { Total = rates.Total, Keys = { rates.Keys }, ContendedKeys = { rates.ContendedKeys } };
+    }
+
     private TopKeyFilter FilterOf(TopRequest request, KeyVisibilityFilter names)
     {
         if (!Enum.IsDefined(request.Order))

@@ -9,19 +9,26 @@ export const nodeLink = id =>
 
 /** @param {NodeInfo} node */
 export const healthChip = ({ health, state }) =>
-  h("span", `chip ${{ ready: "good", down: "critical" }[health] ?? "warning"}`,
+  h("span", `chip ${health === "ready" ? "good" : toneOf(health)}`,
     state === "active" ? health : `${health}, ${state}`);
 
 /** @param {string} role @param {string} text */
 export const roleChip = (role, text) =>
-  h("span", `chip ${{ leader: "accent", follower: "", down: "critical" }[role] ?? "warning"}`, text);
+  h("span", `chip ${{ leader: "accent", follower: "" }[role] ?? toneOf(role)}`, text);
 
 /** @param {Problem[]} problems The critical ones come first. */
 export const problemsBanner = problems =>
   h("div", `banner ${problems[0]?.isCritical ? "critical" : "warning"}`, ...problems.map(problem =>
-    h("p", {}, h("strong", {}, visible(problem.text)), " ",
-      ...problem.remedy.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part),
-      " ", h("a", { href: addressOf("runbook", { name: problem.runbook }) }, `Runbook: ${problem.runbook}`))));
+    h("div", "problem",
+      h("p", {}, h("strong", {}, visible(problem.text)), " ", ...withCode(`${problem.evidence} ${problem.effect}`)),
+      h("p", {}, ...withCode(`${problem.remedy} Next: \`${problem.command}\``), " ", problem.runbook !== null
+        && h("a", { href: addressOf("runbook", { name: problem.runbook }) }, `Runbook: ${problem.runbook}`)))));
+
+/** @param {string} text Commands and settings are enclosed in backticks. */
+const withCode = text => visible(text).split("`").map((part, index) => index % 2 ? h("code", {}, part) : part);
+
+/** @param {string} health */
+const toneOf = health => ["down", "frozen", "unreachable"].includes(health) ? "critical" : "warning";
 
 /**
  * Returns the keyspace of the address, or else the one that was used last. It is added to the address, so that the

@@ -26,7 +26,7 @@ export function nodePage(view) {
 
   view.poll(2000, async () => {
     const overview = await call("overview"), node = overview.nodes.find(each => `${each.id}` === id);
-    const own = overview.problems.filter(problem => problem.node === node?.id);
+    const own = overview.problems.filter(problem => node && problem.nodes.includes(node.id));
     show(heading, tabs("Node", overview.nodes.map(each =>
       [`Node ${each.id}`, addressOf("node", { id: each.id }), each === node])));
     show(problems, own.length > 0 && problemsBanner(own), !node && note(`The cluster has no node ${id}.`));

@@ -11,7 +11,7 @@ export function overviewPage(view) {
     const overview = await call("overview");
     show(verdict, overview.standby && standbyBanner(overview.standby), verdictOf(overview));
     show(nodes, nodesCard(overview.nodes));
-    show(groups, groupsCard(overview.groups));
+    show(groups, groupsCard(overview.groups), overview.nodes.length > 1 && linksCard(overview));
     show(facts, factsCard(overview), activityCard(overview));
   });
   view.poll(5000, async () => show(charts, ...(await call("charts")).map(chartCard)));
@@ -72,6 +72,22 @@ function roundTripOf({ roundTrips }) {
   if (roundTrips.length === 0) return "–";
   return h("span", { title: roundTrips.map(({ node, ms }) => `Node ${node}: ${ms.toFixed(1)} ms`).join("\n") },
     `${Math.max(...roundTrips.map(({ ms }) => ms)).toFixed(1)} ms`);
+}
+
+/** Shows the direct link from each node (row) to each other node (column). @param {Overview} overview */
+function linksCard({ nodes, links }) {
+  return card("Links", table(["From", ...nodes.map(to => `To node ${to.id}`)], nodes.map(from => [
+    nodeLink(from.id), ...nodes.map(to => linkChip(links.find(link => link.from === from.id && link.to === to.id))),
+  ])));
+}
+
+/** @param {Link | undefined} link */
+function linkChip(link) {
+  if (!link) return "–";
+  const { condition, ms, relay } = link;
+  const text = condition === "up" && ms !== null ? `${ms.toFixed(1)} ms` : condition;
+  return h("span", `chip ${{ up: "good", lossy: "warning", cut: "critical" }[condition] ?? ""}`,
+    relay === null ? text : `${text}, via node ${relay}`);
 }
 
 /** @param {Group[]} groups */

@@ -11,7 +11,11 @@ interface Session {
   node: number; user: string | null; maySignOut: boolean; maySeeCluster: boolean; maySeeUsers: boolean;
   whyKeysAreHidden: string | null; whyReadOnly: string | null; keyspaces: string[];
 }
-interface Problem { isCritical: boolean; text: string; remedy: string; runbook: string; node: number | null }
+interface Problem {
+  isCritical: boolean; text: string; evidence: string; effect: string; remedy: string; command: string;
+  runbook: string | null; nodes: number[];
+}
+interface Link { from: number; to: number; condition: string; ms: number | null; relay: number | null }
 interface NodeInfo {
   id: number; zone: string; address: string; health: string; state: string; version: string | null;
   uptimeMs: number | null; leaders: number; replicas: number; diskFreeBytes: number | null;
@@ -23,7 +27,7 @@ interface Group { id: number; leader: number | null; keys: number | null; replic
 interface Overview {
   problems: Problem[]; nodes: NodeInfo[]; groups: Group[]; activities: { text: string; progress: number | null }[];
   clusterVersion: number; backupAgeSeconds: number | null; fullBackupAgeSeconds: number | null;
-  certificateSeconds: number | null; standby: Standby | null;
+  certificateSeconds: number | null; standby: Standby | null; links: Link[];
 }
 interface Standby { role: string; sourceClusterId: string; appliedAt: string | null; lagSeconds: number | null }
 interface Chart { title: string; summary: string; svg: string }

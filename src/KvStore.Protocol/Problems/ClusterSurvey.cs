@@ -1,0 +1,95 @@
+using Grpc.Core;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Protocol.Problems;
+
+/// <summary>Collects the reports from which problems are diagnosed. It needs no quorum.</summary>
+/// <param name="nodes">Reaches the nodes.</param>
+/// <param name="timeout">The time for all calls to one node.</param>
+internal sealed class ClusterSurvey(NodeFanOut nodes, TimeSpan timeout)
+{
+    private static readonly TimeSpan Lateness = TimeSpan.FromSeconds(1);
+
+    /// <summary>The map, if the caller has it. Otherwise the newest map of any node is used.</summary>
+    public ClusterMap? Map { get; init; }
+
+    /// <summary>
+    /// Whether the result is for a page that is refreshed often and may be public. The report then names no keys, and
+    /// does without the costly or audited calls that releases before 0.8.0 need for their load and their settings.
+    /// </summary>
+    public bool IsForOverview { get; init; }
+
+    /// <exception cref="RpcException">No node answered, and one refused the caller.</exception>
+    public async Task<ClusterReport> ReadAsync(CancellationToken cancellationToken)
+    {
+        var asked = await nodes.AskAsync(AskAsync, timeout, cancellationToken).ConfigureAwait(false);
+        var map = Map ?? asked.Answers.Select(answer => answer.Value.Map).MaxBy(each => each?.Revision) ?? new();
+        var first = asked.Answers.Min(answer => (long?)answer.Value.AnsweredAt) ?? 0;
+        var answered = asked.Answers.Select(answer => answer.Value.Report with
+        {
+            IsLate = Ambient.Time.GetElapsedTime(first, answer.Value.AnsweredAt) > Lateness,
+        });
+        var reports = answered.Concat(asked.Missing.Select(missing =>
+            new NodeReport(new() { NodeId = missing.Node, ClientAddress = missing.Address }, Status: null)
+            {
+                Failure = missing,
+            }));
+        return new ClusterReport(map,
+        [
+            .. from report in reports
+            orderby report.Id
+            select report with { Node = map.Nodes.FirstOrDefault(node => node.NodeId == report.Id) ?? report.Node },
+        ], Ambient.Time.GetUtcNow());
+    }
+
+    private async Task<(NodeReport Report, ClusterMap? Map, long AnsweredAt)> AskAsync(QueriedNode node)
+    {
+        var metrics = TryAsync(node, static (invoker, options) =>
+            new Monitoring.MonitoringClient(invoker).MetricsAsync(new() { Vitals = true }, options));
+        var map = Map is not null ? null : TryAsync(node, static (invoker, options) =>
+            new Cluster.ClusterClient(invoker).GetMapAsync(new(), options));
+        var status = await node.CallAsync(static (invoker, options) =>
+            new Cluster.ClusterClient(invoker).StatusAsync(new(), options)).ConfigureAwait(false);
+        var (measured, failure) = await metrics.ConfigureAwait(false);
+        var answeredAt = Ambient.Time.GetTimestamp();
+        var report = new NodeReport(new() { NodeId = node.Id, ClientAddress = node.Address }, status)
+        {
+            Failure = failure?.Cause == NoAnswerCause.OlderRelease ? null : failure,
+            Gauges = [.. measured?.Gauges ?? []], Vitals = measured?.Vitals, Settings = measured?.Vitals?.Settings,
+            Load = measured?.Vitals?.Load,
+        };
+        if (measured is { Vitals: null }) report = await AskEarlierReleaseAsync(node, report).ConfigureAwait(false);
+        if (IsForOverview && report.Load is { } load)
+            foreach (var row in load.Keys.Concat(load.ContendedKeys))
+                row.Key = new ReportedKey { Keyspace = row.Key.Keyspace, Hidden = true };
+        return (report, map is null ? null : (await map.ConfigureAwait(false)).Response, answeredAt);
+    }
+
+    /// <summary>Adds what the release supports and the caller's permissions allow.</summary>
+    private async Task<NodeReport> AskEarlierReleaseAsync(QueriedNode node, NodeReport report)
+    {
+        var (slow, _) = await TryAsync(node, static (invoker, options) =>
+            new Diagnostics.DiagnosticsClient(invoker).SlowAsync(new(), options)).ConfigureAwait(false);
+        report = report with { SlowSyncs = [.. slow?.Syncs ?? []] };
+        if (IsForOverview) return report;
+        var top = TryAsync(node, static (invoker, options) =>
+            new Diagnostics.DiagnosticsClient(invoker).TopAsync(new() { Limit = 1 }, options));
+        var (details, _) = await TryAsync(node, static (invoker, options) =>
+            new Diagnostics.DiagnosticsClient(invoker).InspectAsync(new(), options)).ConfigureAwait(false);
+        return report with { Settings = details?.Settings, Load = (await top.ConfigureAwait(false)).Response };
+    }
+
+    private static async Task<(T? Response, MissingNode? Failure)> TryAsync<T>(QueriedNode node,
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send) where T : class
+    {
+        try
+        {
+            return (await node.CallAsync(send).ConfigureAwait(false), null);
+        }
+        catch (RpcException e)
+        {
+            return (null, node.Explain(e));
+        }
+    }
+}

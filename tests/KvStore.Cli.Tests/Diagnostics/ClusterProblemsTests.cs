@@ -1,0 +1,209 @@
+using KvStore.Protocol.Problems;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Cli.Tests.Diagnostics;
+
+/// <summary>The diagnosis of evidence that is ambiguous or has several causes. Each case starts healthy.</summary>
+public sealed class ClusterProblemsTests
+{
+    private const ulong Ms = 1000;
+
+    private readonly ClusterMap _map = new()
+    {
+        ClusterVersion = 8, Groups = { new GroupDescriptor { GroupId = 1, LeaderNode = 1 } },
+    };
+
+    private readonly Dictionary<ulong, NodeReport> _nodes = [];
+
+    public ClusterProblemsTests()
+    {
+        ulong[] ids = [1, 2, 3];
+        foreach (var id in ids)
+        {
+            _map.Groups[0].Replicas.Add(new ReplicaDescriptor { NodeId = id });
+            var role = id == 1 ? "leader" : "follower";
+            var vitals = new NodeVitals { SyncUs = 2 * Ms, GcWindowUs = 15_000 * Ms };
+            var status = new StatusResponse
+            {
+                Ready = true, Version = "0.8.0", NewestClusterVersion = 8, UptimeMs = 60_000,
+                Replicas = { new ReplicaStatus { GroupId = 1, Role = role, LeaderNode = 1 } },
+            };
+            foreach (var peer in ids.Where(peer => peer != id))
+            {
+                status.RoundTripMicroseconds[peer] = Ms;
+                vitals.Links.Add(
+                    new PeerLinkVitals { NodeId = peer, IsHeard = true, HearsUs = true, IsConnected = true });
+            }
+            _nodes[id] = new NodeReport(new() { NodeId = id }, status) { Vitals = vitals, Settings = vitals.Settings };
+        }
+    }
+
+    [Theory]
+    [InlineData("Connection refused", true, false, "node_down 3")]
+    [InlineData("Connection refused", true, true, "no_report 3")]
+    [InlineData("timeout", true, true, "no_report 3")]
+    [InlineData("timeout", false, true, "node_frozen 3")]
+    [InlineData("timeout", false, false, "node_unreachable 3")]
+    [InlineData("No route to host", false, false, "node_unreachable 3")]
+    public void A_node_without_a_report_is_judged_by_its_peers(string error, bool isHeard, bool isConnected,
+        string expected)
+    {
+        Lose(3, error, isHeard, isConnected);
+        Assert.Equal(expected, Diagnose());
+    }
+
+    [Theory]
+    [InlineData(true, "no_report 1")]
+    [InlineData(false, "no_leader, node_frozen 1")]
+    public void A_leader_without_a_report_leads_while_it_is_heard(bool isHeard, string expected)
+    {
+        Lose(1, "timeout", isHeard, isConnected: true);
+        Assert.Equal(expected, Diagnose());
+    }
+
+    [Theory]
+    [InlineData(200, 0, 0, "slow_disk 2")]
+    [InlineData(300, 120, 0, "starved_cpu 2")]
+    [InlineData(900, 120, 0, "slow_disk 2, starved_cpu 2")]
+    [InlineData(700, 0, 5000, "long_gc 2")]
+    [InlineData(2, 120, 4000, "starved_cpu 2")]
+    [InlineData(2, 120, 9000, "starved_cpu 2, long_gc 2")]
+    [InlineData(40, 40, 2000, "")]
+    public void A_cause_of_slowness_is_named_only_beyond_what_the_others_explain(ulong syncMs, ulong delayMs,
+        ulong gcMs, string expected)
+    {
+        var vitals = _nodes[2].Vitals!;
+        (vitals.SyncUs, vitals.SchedulingDelayUs) = (syncMs * Ms, delayMs * Ms);
+        (vitals.GcPauseUs, vitals.GcPauseMaxUs) = (gcMs * Ms, gcMs * Ms / 5);
+        Assert.Equal(expected, Diagnose());
+    }
+
+    [Fact]
+    public void A_disk_is_slow_for_as_long_as_its_node_avoids_leading_because_of_it()
+    {
+        (_nodes[2].Vitals!.SyncUs, _nodes[2].Vitals!.Ailment) = (30 * Ms, NodeAilment.SlowDisk);
+        Assert.Equal("slow_disk 2", Diagnose());
+    }
+
+    [Fact]
+    public void A_node_that_is_cut_off_is_one_problem_which_includes_its_symptoms()
+    {
+        Cut(1, 3);
+        Cut(2, 3);
+        (_nodes[3].Status!.Ready, _nodes[3].Status!.NotReadyReason) = (false, "group 1 has no leader");
+        foreach (var id in (ulong[])[1, 3])
+            _nodes[id] = _nodes[id] with
+            {
+                Gauges =
+                [
+                    new() { Name = "kvstore_keyspace_unavailable", Labels = { ["keyspace"] = "a" }, Value = id - 1 },
+                    new()
+                    {
+                        Name = "kvstore_keyspace_placement_violated", Labels = { ["keyspace"] = "a" }, Value = id - 1,
+                    },
+                ],
+            };
+        Assert.Equal("cut_link 3", Diagnose());
+        Assert.Contains("Node 3 is not ready", Find()[0].Evidence, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_silent_link_is_not_blamed_while_an_end_has_just_started_or_stalls()
+    {
+        Cut(1, 2);
+        Assert.Equal("cut_link 1 2", Diagnose());
+        _nodes[2] = _nodes[2] with { IsLate = true };
+        Assert.Equal("", Diagnose());
+        _nodes[2] = _nodes[2] with { IsLate = false };
+        _nodes[2].Status!.UptimeMs = 1000;
+        Assert.Equal("", Diagnose());
+        (_nodes[2].Status!.UptimeMs, _nodes[2].Vitals!.PendingSyncUs) = (60_000, 9000 * Ms);
+        Assert.Equal("hanging_disk 2", Diagnose());
+    }
+
+    [Fact]
+    public void A_cut_that_only_one_end_has_noticed_is_not_a_one_way_link()
+    {
+        var link = _nodes[2].LinkTo(1)!;
+        (link.IsHeard, link.MissedPings) = (false, 2);
+        Assert.Equal("", Diagnose());
+        link.MissedPings = 4;
+        Assert.Equal("one_way_link 1 2", Diagnose());
+        Assert.StartsWith("The link from node 1 to node 2", Find()[0].Summary, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(300, 30, 12, "packet_loss 1 2")]
+    [InlineData(300, 30, 2, "")]
+    [InlineData(90_000, 30, 12, "")]
+    public void Packet_loss_must_be_lasting_and_frequent(uint sent, uint lost, uint seconds, string expected)
+    {
+        var link = _nodes[1].LinkTo(2)!;
+        (link.SentSegments, link.LostSegments, link.LossySeconds) = (sent, lost, seconds);
+        Assert.Equal(expected, Diagnose());
+    }
+
+    [Fact]
+    public void Nodes_of_an_earlier_release_are_diagnosed_from_round_trips_and_slow_syncs()
+    {
+        foreach (var id in (ulong[])[1, 2, 3]) _nodes[id] = _nodes[id] with { Vitals = null };
+        _nodes[1].Status!.RoundTripMicroseconds.Remove(2);
+        Assert.Equal("", Diagnose());
+        _nodes[2].Status!.RoundTripMicroseconds.Remove(1);
+        _nodes[3] = _nodes[3] with { SlowSyncs = [new() { Running = true, LongestUs = 9000 * Ms }] };
+        Assert.Equal("cut_link 1 2, hanging_disk 3", Diagnose());
+    }
+
+    [Theory]
+    [InlineData(8, "")]
+    [InlineData(7, "settings_differ, upgrade_unfinished")]
+    public void Election_timeouts_must_be_equal_only_beside_an_earlier_release(uint version, string expected)
+    {
+        (_nodes[1].Status!.NewestClusterVersion, _nodes[1].Status!.Version) = (version, $"0.{version}.0");
+        foreach (var (id, node) in _nodes) node.Vitals!.Settings["ElectionTimeoutMinMilliseconds"] = $"{id}00";
+        Assert.Equal(expected, Diagnose());
+    }
+
+    [Fact]
+    public void Waits_for_a_lock_make_a_key_hot_unless_a_fault_explains_them()
+    {
+        var rates = new CallRates { Operations = 100, LockWaits = 50, LockWaitSeconds = 8 };
+        var row = new KeyRates { Key = new() { Keyspace = "default", Hidden = true }, Rates = rates };
+        _nodes[1] = _nodes[1] with { Load = new() { Total = rates, Keys = { row }, ContendedKeys = { row } } };
+        Assert.Equal("hot_key 1", Diagnose());
+        _nodes[2].Vitals!.SyncUs = 200 * Ms;
+        Assert.Equal("slow_disk 2", Diagnose());
+    }
+
+    [Theory]
+    [InlineData(true, "", "node_unencrypted 2, node_unencrypted 3")]
+    [InlineData(true, "key", "node_unencrypted 3")]
+    [InlineData(false, "", "")]
+    public void A_node_without_a_key_is_a_problem_if_another_node_encrypts(bool encrypts, string key, string expected)
+    {
+        _nodes[1].Status!.Encryption = new() { Enabled = encrypts };
+        _nodes[2].Status!.Encryption = new() { KeyId = key };
+        Assert.Equal(expected, Diagnose());
+    }
+
+    private void Lose(ulong node, string error, bool isHeard, bool isConnected)
+    {
+        var cause = error == "timeout" ? NoAnswerCause.TimedOut : NoAnswerCause.Unreachable;
+        _nodes[node] = new(new() { NodeId = node }, Status: null) { Failure = new(node, "a:1", cause, error) };
+        foreach (var link in _nodes.Values.Select(other => other.LinkTo(node)).OfType<PeerLinkVitals>())
+            (link.IsHeard, link.IsConnected, link.MissedPings) = (isHeard, isConnected, isHeard ? 0U : 9U);
+    }
+
+    private void Cut(ulong first, ulong second)
+    {
+        foreach (var link in (PeerLinkVitals[])[_nodes[first].LinkTo(second)!, _nodes[second].LinkTo(first)!])
+            (link.IsHeard, link.HearsUs, link.IsConnected, link.MissedPings) = (false, false, false, 9);
+    }
+
+    private List<Problem> Find() =>
+        ClusterProblems.Find(new ClusterReport(_map, [.. _nodes.Values], DateTimeOffset.UnixEpoch));
+
+    private string Diagnose() => string.Join(", ", Find().Select(problem =>
+        string.Join(' ', [Problem.NameOf(problem.Kind), .. problem.Nodes.Select(id => $"{id}")])));
+}
