@@ -91,6 +91,7 @@ internal sealed class VirtualConnection : IDisposable
             if (life.HasEnded && _servers.Remove(life)) server.Dispose();
         foreach (var node in World.Nodes)
             if (node.IsUp && !_servers.ContainsKey(node.Life))
-                _servers[node.Life] = new(node.Node, node.Life, new VirtualTime(World, node.Life), ChannelTo);
+                _servers[node.Life] = new(node.Node, node.Life, new VirtualTime(World, node.Life),
+                    (peer, _) => ChannelTo(peer));
     }
 }
