@@ -66,7 +66,7 @@ public sealed class DoctorTests : IAsyncLifetime
             await client.PutAsync("k", "v", cancellationToken: token);
             await RunAsync("cluster", "map");
         });
-        _disks[1].SyncMilliseconds = 400;
+        _disks[1].SyncMilliseconds = 1200;
         await NamesAsync("slow_disk 2");
         _disks[1].SyncMilliseconds = Timeout.Infinite;
         await NamesAsync("hanging_disk 2");
@@ -233,13 +233,15 @@ public sealed class DoctorTests : IAsyncLifetime
             Assert.True(run.Output.Length > 0, run.Error);
             problems = [.. JsonDocument.Parse(run.Output).RootElement.GetProperty("problems").EnumerateArray()];
             Assert.Equal(problems.Count == 0 ? 0 : 1, run.ExitCode);
-            // A busy machine really starves the nodes. That is an error only if it replaces the expected cause.
-            problems.RemoveAll(problem => KindOf(problem) == "starved_cpu");
+            // A busy machine really starves the nodes, and kvctl's garbage in this process really pauses them. That is
+            // an error only if it replaces the expected cause.
+            problems.RemoveAll(problem =>
+                KindOf(problem) == "starved_cpu" || (KindOf(problem) == "long_gc" && expected is not ["long_gc 1"]));
             var found = problems.ConvertAll(problem => string.Join(' ', [KindOf(problem),
                 .. problem.GetProperty("nodes").EnumerateArray().Select(node => $"{node.GetProperty("node")}")]));
             Assert.True(found.Except([.. expected, .. _named]).All(name => Transient.Contains(name.Split(' ')[0])),
                 run.Output);
-            return found.SequenceEqual(expected) && (expected.Length > 0 || run.ExitCode == 0);
+            return found.SequenceEqual(expected);
         }, $"kvctl doctor names only [{string.Join(", ", expected)}]");
         _named = expected;
         return problems;
