@@ -21,6 +21,11 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
     /// </summary>
     internal const int ConnectionsMax = 8;
 
+    /// <summary>
+    /// The idle time after which each connection but the first is closed. Its handler reconnects when it is next used.
+    /// </summary>
+    private static readonly TimeSpan ExtraIdleMax = TimeSpan.FromSeconds(20);
+
     private readonly Lock _growing = new();
 
     /// <summary>The current connections. The array is copy-on-write, so readers need no lock.</summary>
@@ -35,6 +40,7 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
     private Connection[] _former = [];
 
     private bool _disposed;
+    private uint _rotation;
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
         CancellationToken cancellationToken) =>
@@ -62,7 +68,17 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
             if (connection.Waiting < CallsPerConnection
                 && monitor?.IsSuspect(connection.Handler, isAfterTimeout) != true)
                 return connection;
-        return TryGrow(connections.Length) ?? connections.MinBy(static connection => connection.Waiting)!;
+        return TryGrow(connections.Length) ?? ChooseInFullPool(connections, isAfterTimeout);
+    }
+
+    private Connection ChooseInFullPool(Connection[] connections, bool isAfterTimeout)
+    {
+        var usable = Array.FindAll(connections,
+            connection => monitor?.IsSuspect(connection.Handler, isAfterTimeout: false) != true);
+        if (usable.Length == 0) usable = connections;
+        // After a timeout, any of the quiet connections may be the dropped one.
+        return isAfterTimeout ? usable[Interlocked.Increment(ref _rotation) % usable.Length]
+            : usable.MinBy(static connection => connection.Waiting)!;
     }
 
     /// <summary>
@@ -91,8 +107,10 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
         lock (_growing)
         {
             if (_disposed) return null;
-            if (_connections.Length == seen)
-                Volatile.Write(ref _connections, [.. _connections, new Connection(open())]);
+            if (_connections.Length != seen) return _connections[^1];
+            var handler = open();
+            if (handler is SocketsHttpHandler sockets) sockets.PooledConnectionIdleTimeout = ExtraIdleMax;
+            Volatile.Write(ref _connections, [.. _connections, new Connection(handler)]);
             return _connections[^1];
         }
     }

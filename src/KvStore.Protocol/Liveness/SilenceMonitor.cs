@@ -28,8 +28,8 @@ internal sealed class SilenceMonitor(Func<CancellationToken, Task<bool>> askWitn
     /// <summary>Doubles with each unanswered witness, because its handshake is work for an overloaded node.</summary>
     private int _witnessTicks = WitnessTicksMin;
     /// <summary>
-    /// Multiplies the wait after the witness, and doubles when a connection with large uploads is reset. An upload on
-    /// a very slow link would otherwise be interrupted again and again.
+    /// Multiplies the wait after the witness for a connection with a large upload, and doubles when such a connection
+    /// is reset. An upload on a very slow link would otherwise be interrupted again and again.
     /// </summary>
     private int _patience = 1;
     private CancellationTokenSource? _witness;
@@ -74,9 +74,9 @@ internal sealed class SilenceMonitor(Func<CancellationToken, Task<bool>> askWitn
             _connections.RemoveAll(static each => each.Stream.IsClosed);
             foreach (var connection in _connections) connection.Tick();
             _hasSuspects = _connections.Exists(static each => each.IsSuspect);
-            dropped = _connections.FindAll(each => each.TicksSinceWitness
-                >= _patience * (ReplyTicks + (each.Stream.UnansweredBytes / UploadBytesPerTick)));
-            if (dropped.Exists(static each => each.Stream.SentBytes >= ReplyTicks * UploadBytesPerTick))
+            dropped = _connections.FindAll(each => each.TicksSinceWitness >= (each.IsUploading ? _patience : 1)
+                * (ReplyTicks + (each.Stream.UnansweredBytes / UploadBytesPerTick)));
+            if (dropped.Exists(static each => each.IsUploading))
                 (_patience, _patienceEnds) = (Math.Min(2 * _patience, PatienceMax), _ticks + PatienceKeptTicks);
             if (!_connections.Exists(static each => each is { IsSuspect: true, TicksSinceWitness: null }))
             {
@@ -122,6 +122,9 @@ internal sealed class SilenceMonitor(Func<CancellationToken, Task<bool>> askWitn
     private sealed class Connection(MonitoredStream stream, object owner)
     {
         private int _unansweredTicks;
+        /// <summary>The bytes sent, of which an eighth is forgotten in each tick without an overdue reply.</summary>
+        private long _recentBytes;
+        private long _sentBytes;
 
         public MonitoredStream Stream => stream;
 
@@ -134,6 +137,8 @@ internal sealed class SilenceMonitor(Func<CancellationToken, Task<bool>> askWitn
 
         public bool IsSuspect => _unansweredTicks >= ReplyTicks;
 
+        public bool IsUploading => _recentBytes >= ReplyTicks * UploadBytesPerTick;
+
         /// <summary>Null unless a witness was answered during the current silence.</summary>
         public int? TicksSinceWitness { get; set; }
 
@@ -144,6 +149,9 @@ internal sealed class SilenceMonitor(Func<CancellationToken, Task<bool>> askWitn
             if (IsQuiet && stream.AwaitsReply)
                 (_unansweredTicks, TicksSinceWitness) = (_unansweredTicks + 1, TicksSinceWitness + 1);
             else (_unansweredTicks, TicksSinceWitness) = (0, null);
+            if (_unansweredTicks == 0) _recentBytes -= _recentBytes / 8;
+            var sent = stream.SentBytes;
+            (_recentBytes, _sentBytes) = (_recentBytes + sent - _sentBytes, sent);
         }
     }
 }

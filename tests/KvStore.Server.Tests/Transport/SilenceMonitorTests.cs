@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using KvStore.Protocol;
 using KvStore.Protocol.Liveness;
 
 namespace KvStore.Server.Tests.Transport;
@@ -87,15 +88,62 @@ public sealed class SilenceMonitorTests : IDisposable
         foreach (var seconds in (double[])[7, 12.5])
         {
             await using var stream = await ConnectAsync();
-            await using var peer = new NetworkStream(_peers[^1]);
-            await Task.WhenAll(stream.WriteAsync(new byte[1 << 20].AsMemory()).AsTask(),
-                peer.ReadExactlyAsync(new byte[1 << 20]).AsTask());
+            await UploadAsync(stream);
             stream.ExpectReply();
 
             Pass(seconds - 0.5);
             Assert.False(stream.IsClosed);
             Pass(0.5);
             Assert.True(stream.IsClosed);
+        }
+    }
+
+    [Fact]
+    public async Task An_upload_that_was_answered_long_ago_gives_no_connection_more_time()
+    {
+        for (var incident = 0; incident < 2; incident++)
+        {
+            await using var stream = await ConnectAsync();
+            await UploadAsync(stream);
+            _peers[^1].Send([1]);
+            await stream.ReadExactlyAsync(new byte[1]);
+            Pass(10);
+            stream.ExpectReply();
+
+            Pass(3);
+
+            Assert.True(stream.IsClosed);
+        }
+    }
+
+    [Fact]
+    public async Task A_full_pool_avoids_a_suspect_connection_and_tries_the_others_in_turn_after_timeouts()
+    {
+        List<CountingHandler> handlers = [];
+        using var http = new HttpMessageInvoker(new NodeConnectionPool(() =>
+        {
+            handlers.Add(new CountingHandler());
+            return handlers[^1];
+        }, monitor: _monitor));
+        List<MonitoredStream> streams = [];
+        while (streams.Count < NodeConnectionPool.ConnectionsMax)
+        {
+            streams.Add(await ConnectAsync(handlers[^1]));
+            Pass(0.5);
+            if (handlers.Count < NodeConnectionPool.ConnectionsMax) await RepeatCallAsync();
+        }
+        streams[0].ExpectReply();
+        Pass(1.5);
+
+        for (var i = 1; i < handlers.Count; i++) await RepeatCallAsync();
+
+        Assert.Equal([0, 2, 2, 2, 2, 2, 2, 2], handlers.Select(handler => handler.Calls));
+        streams.ForEach(stream => stream.Dispose());
+
+        async Task RepeatCallAsync()
+        {
+            using var request = new HttpRequestMessage { Headers = { { CallHeaders.AfterTimeout, "1" } } };
+            using var response = await http.SendAsync(request, CancellationToken.None);
         }
     }
 
@@ -121,17 +169,36 @@ public sealed class SilenceMonitorTests : IDisposable
 
     private void Pass(double seconds) => _time.AdvanceTo(_time.Now + TimeSpan.FromSeconds(seconds));
 
+    private async Task UploadAsync(MonitoredStream stream)
+    {
+        await using var peer = new NetworkStream(_peers[^1]);
+        await Task.WhenAll(stream.WriteAsync(new byte[1 << 20].AsMemory()).AsTask(),
+            peer.ReadExactlyAsync(new byte[1 << 20]).AsTask());
+    }
+
     /// <summary>Returns a connection on which the peer has replied, and which the monitor has seen once.</summary>
-    private async Task<MonitoredStream> ConnectAsync()
+    private async Task<MonitoredStream> ConnectAsync(object? owner = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(_listener.LocalEndpoint);
         _peers.Add(await _listener.AcceptSocketAsync());
         var stream = new MonitoredStream(socket, firstReplyMax: null) { IsInHandshake = false };
-        _monitor.Add(stream, this);
+        _monitor.Add(stream, owner ?? this);
         _peers[^1].Send([1, 2]);
         for (var i = 0; i < 2; i++) await stream.ReadExactlyAsync(new byte[1]);
         Pass(0.5);
         return stream;
+    }
+
+    private sealed class CountingHandler : HttpMessageHandler
+    {
+        public int Calls { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
+            CancellationToken cancellationToken)
+        {
+            Calls++;
+            return Task.FromResult(new HttpResponseMessage());
+        }
     }
 }
