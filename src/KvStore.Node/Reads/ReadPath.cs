@@ -101,7 +101,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             }
             // The keys may have moved to another group during the read. The next attempt checks ownership again.
             if (keysOf is not null && replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
-            // A scan pins its revision before it first waits, and its wait for other scans can outlast the lease.
+            // A scan pins its revision before it first waits. If the lease held after that, the revision was the newest
+            // at a time within the call, so the result is linearizable however long the scan then waits.
             if (until is null || time.Now < until || (hasBegunInTime && answer is ScanAnswer)) return answer;
             // The process was paused during the read and the lease expired. The result may be stale, so retry with a
             // quorum.

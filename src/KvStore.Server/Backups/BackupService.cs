@@ -33,6 +33,9 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     /// </summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>The interval of the empty responses that keep a client from abandoning a waiting stream.</summary>
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly BackupOperations _backups = node.Backups;
     private readonly SnapshotService _snapshots =
         new(node.Snapshots, node.Keyspaces, ranges, time, SnapshotService.BackupHoldsMax);
@@ -174,7 +177,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         if (request.ByRevision)
         {
             using var sorting = reads is null || pinned.Keys <= PieceKeysMax
-                ? null : await reads.Searches.AcquireAsync(PieceBytesMax, cancellationToken).ConfigureAwait(false);
+                ? null : await WaitToSortAsync(reads.Searches).ConfigureAwait(false);
             // Use a dedicated thread, because sorting and waiting for the disk would hold up the requests in the pool.
             var reading = pinned.ReadsInBackground
                 ? Task.Factory.StartNew(() => ReadByRevisionAsync(SendAndWait, sorting), cancellationToken,
@@ -190,6 +193,15 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             if (values.Count == 0) return;
             start = (byte[])[.. values[^1].Key.Span, 0];
             await SendAsync(PieceOf(values)).ConfigureAwait(false);
+        }
+
+        async Task<ReadLimiter.Permit> WaitToSortAsync(ReadLimiter searches)
+        {
+            var granted = searches.AcquireAsync(PieceBytesMax, cancellationToken).AsTask();
+            while (await Task.WhenAny(granted, Ambient.Delay(KeepAliveInterval, cancellationToken))
+                .ConfigureAwait(false) != granted)
+                await SendAsync(PieceOf([])).ConfigureAwait(false);
+            return await granted.ConfigureAwait(false);
         }
 
         Task ReadByRevisionAsync(Func<ReadRangeResponse, Task> send, IDisposable? sorting) =>

@@ -264,9 +264,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         using var recorded = calls.Begin("scan", CallOrigins.Of(context), range, request.Start.Memory);
         try
         {
-            return await _scans
-                .PageAsync(range, request, recorded, context.Memory.Response, context.CancellationToken)
-                .ConfigureAwait(false);
+            return await _scans.PageAsync(range, request, recorded, context.Memory.Response, timeLimit: null,
+                context.CancellationToken).ConfigureAwait(false);
         }
         catch (Exception e)
         {

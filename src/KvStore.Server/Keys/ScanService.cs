@@ -39,7 +39,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     }
 
     public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request, RecordedCall recorded,
-        Reservation memory, CancellationToken cancellationToken)
+        Reservation memory, TimeSpan? timeLimit, CancellationToken cancellationToken)
     {
         var position = ScanPosition.Of(request);
         if (request.Revision != 0 && position.Revision != request.Revision && !Covers(range, request))
@@ -58,9 +58,11 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var bytesMax = PageSizeLimits.For(request.PageBytes);
-        // Most scans end with their first page, so it overtakes the later pages of long scans.
-        using var pacer = ReadPacer.For(memory.Call, request.Resume.IsEmpty ? bytesMax / 8 : bytesMax, bytesMax,
-            cancellationToken);
+        // Most scans end with their first page, so it overtakes the later pages of long scans. All pages of etcd lists,
+        // which begin with a count, have one rank, so that new lists do not starve those that have been admitted.
+        var cost = request.Resume.IsEmpty && !request.TotalCount ? bytesMax / 8 : PageSizeLimits.Default;
+        using var pacer = ReadPacer.For(memory.Call, cost, bytesMax, cancellationToken);
+        pacer?.TimeLimit = timeLimit;
         var query = new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), bytesMax,
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,

@@ -47,7 +47,7 @@ internal sealed class CallMemory
     /// <summary>Lets smaller calls run before a large message is parsed or serialized.</summary>
     public ValueTask WaitForTurnAsync(long messageBytes, CancellationToken cancellationToken) =>
         messageBytes > LargeReads.SmallBytesMax && Budget is not null
-            ? Budget.Reads.Pages.WaitForTurnAsync(messageBytes, cancellationToken) : default;
+            ? Budget.Reads.Messages.WaitForTurnAsync(messageBytes, cancellationToken) : default;
 
     public Reservation NewRequest() => new(this, RequestCopies) { IsRequest = true };
 

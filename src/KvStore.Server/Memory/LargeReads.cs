@@ -9,8 +9,14 @@ internal sealed class LargeReads(int cores, TimeProvider time)
     /// <summary>A read or a message up to this size never waits.</summary>
     public const int SmallBytesMax = 64 << 10;
 
-    /// <summary>Limits the steps that only need this node: reading a page, and parsing or serializing one.</summary>
+    /// <summary>Limits the pages that are read from this node's replicas.</summary>
     public ReadLimiter Pages { get; } = new(cores, TimeSpan.FromMilliseconds(500), time);
+
+    /// <summary>
+    /// Limits the large messages that wait for a thread to parse or serialize them. They must not wait for
+    /// <see cref="Pages"/>, whose reads may be waiting for the disk.
+    /// </summary>
+    public ReadLimiter Messages { get; } = new(cores, TimeSpan.FromMilliseconds(500), time);
 
     /// <summary>
     /// Limits the reads that filter or sort far more keys than a page holds. They run to their end in turn, because

@@ -6,17 +6,18 @@ namespace KvStore.Server.Memory;
 /// </summary>
 /// <remarks>
 /// Permits are granted by weighted fair queueing, so a cheap read overtakes expensive ones, and no read starves. A
-/// permit expires, so that a read that waits for a frozen node or a hanging disk does not stop the others.
+/// permit expires, so that a read that waits for a frozen node or a hanging disk does not stop the others. If a read
+/// is cancelled while it runs, the newest waiter is next. In a queue that is longer than the callers' timeout, every
+/// read would otherwise start too late to finish.
 /// </remarks>
 /// <param name="permits">The number of reads that may run at once.</param>
-/// <param name="holdMax">The time after which a read continues without being counted.</param>
+/// <param name="holdMax">The time after which a read continues without being counted, unless it is renewed.</param>
 internal sealed class ReadLimiter(int permits, TimeSpan holdMax, TimeProvider time)
 {
     private readonly Lock _lock = new();
     /// <summary>The permits that count against the limit, oldest first.</summary>
     private readonly List<Permit> _held = [];
-    private readonly PriorityQueue<(long Cost, TaskCompletionSource<Permit> Granted), (double Finish, long Arrival)>
-        _waiters = new();
+    private readonly PriorityQueue<Waiter, (double Finish, long Arrival)> _waiters = new();
     /// <summary>The cost that each waiter would have been served so far, had all of them run at once.</summary>
     private double _virtualTime;
     private long _arrivals;
@@ -36,8 +37,8 @@ internal sealed class ReadLimiter(int permits, TimeSpan holdMax, TimeProvider ti
         lock (_lock)
         {
             GrantWaiters();
-            if (_held.Count == permits) return null;
-            _held.Add(new Permit(this, time.GetTimestamp()));
+            if (_held.Count >= permits) return null;
+            _held.Add(new Permit(this, CancellationToken.None) { RenewedAt = time.GetTimestamp() });
             return _held[^1];
         }
     }
@@ -49,7 +50,7 @@ internal sealed class ReadLimiter(int permits, TimeSpan holdMax, TimeProvider ti
         var granted = new TaskCompletionSource<Permit>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock)
         {
-            _waiters.Enqueue((cost, granted), (_virtualTime + cost, _arrivals++));
+            _waiters.Enqueue(new Waiter(cost, granted, cancellationToken), (_virtualTime + cost, _arrivals++));
             GrantWaiters();
         }
         using (cancellationToken.Register(() => granted.TrySetCanceled(cancellationToken)))
@@ -64,12 +65,40 @@ internal sealed class ReadLimiter(int permits, TimeSpan holdMax, TimeProvider ti
     public async ValueTask WaitForTurnAsync(long cost, CancellationToken cancellationToken) =>
         (await AcquireAsync(cost, cancellationToken).ConfigureAwait(false)).Dispose();
 
+    private void Renew(Permit permit)
+    {
+        lock (_lock)
+        {
+            _held.Remove(permit);
+            permit.RenewedAt = time.GetTimestamp();
+            _held.Add(permit);
+        }
+    }
+
+    private void Release(Permit permit, bool wasCancelled)
+    {
+        lock (_lock)
+        {
+            if (!_held.Remove(permit)) return;
+            if (wasCancelled) MoveNewestToFront();
+            GrantWaiters();
+        }
+    }
+
+    private void MoveNewestToFront()
+    {
+        var newest = _waiters.UnorderedItems.Where(static each => !each.Element.Granted.Task.IsCompleted)
+            .OrderByDescending(static each => each.Priority.Arrival).FirstOrDefault().Element;
+        if (newest is not null && _waiters.Remove(newest, out _, out var rank))
+            _waiters.Enqueue(newest, (0, rank.Arrival));
+    }
+
     private void GrantWaiters()
     {
-        while (_held.Count > 0 && time.GetElapsedTime(_held[0].GrantedAt) >= holdMax) _held.RemoveAt(0);
+        while (_held.Count > 0 && time.GetElapsedTime(_held[0].RenewedAt) >= holdMax) _held.RemoveAt(0);
         while (_held.Count < permits && _waiters.TryDequeue(out var next, out _))
         {
-            var permit = new Permit(this, time.GetTimestamp());
+            var permit = new Permit(this, next.Cancelled) { RenewedAt = time.GetTimestamp() };
             if (!next.Granted.TrySetResult(permit)) continue;
             _held.Add(permit);
             _virtualTime += (double)next.Cost / (_waiters.Count + 1);
@@ -90,14 +119,19 @@ internal sealed class ReadLimiter(int permits, TimeSpan holdMax, TimeProvider ti
     }
 
     /// <summary>The right to run one read. Disposing it again has no effect.</summary>
-    internal sealed class Permit(ReadLimiter limiter, long grantedAt) : IDisposable
+    internal sealed class Permit(ReadLimiter limiter, CancellationToken cancellationToken) : IDisposable
     {
-        public long GrantedAt => grantedAt;
+        /// <summary>The time of the grant or of the last renewal. The limiter's lock guards it.</summary>
+        public long RenewedAt { get; set; }
 
-        public void Dispose()
-        {
-            lock (limiter._lock)
-                if (limiter._held.Remove(this)) limiter.GrantWaiters();
-        }
+        /// <summary>
+        /// Reports that the read has made progress. An expired permit counts again, even beyond the limit, so that no
+        /// further read starts. The permit must not have been disposed.
+        /// </summary>
+        public void Renew() => limiter.Renew(this);
+
+        public void Dispose() => limiter.Release(this, cancellationToken.IsCancellationRequested);
     }
+
+    private sealed record Waiter(long Cost, TaskCompletionSource<Permit> Granted, CancellationToken Cancelled);
 }

@@ -16,6 +16,12 @@ internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, Can
 
     private (ReadLimiter Limiter, ReadLimiter.Permit Permit)? _held;
     private long _bytes, _sliceEnd = LargeReads.SmallBytesMax;
+    private CancellationTokenSource? _expiry;
+
+    /// <summary>
+    /// For a read whose token does not include its deadline: the time after the first pause at which it is cancelled.
+    /// </summary>
+    public TimeSpan? TimeLimit { get; set; }
 
     /// <summary>Returns null for a call from within the process, which is not limited.</summary>
     public static ReadPacer? For(CallMemory call, long cost, long pageBytes, CancellationToken cancellationToken) =>
@@ -28,17 +34,28 @@ internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, Can
         return (_bytes += bytes) <= _sliceEnd ? default : PauseAsync(isSearch ? reads.Searches : reads.Pages);
     }
 
-    public void Dispose() => _held?.Permit.Dispose();
+    public void Dispose()
+    {
+        _held?.Permit.Dispose();
+        _expiry?.Dispose();
+    }
 
     private async ValueTask PauseAsync(ReadLimiter limiter)
     {
+        if (_expiry is null && TimeLimit is { } limit)
+        {
+            _expiry = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            _expiry.ExpireAfter(limit);
+        }
+        var abandoned = _expiry?.Token ?? cancellationToken;
+        abandoned.ThrowIfCancellationRequested();
         _sliceEnd = _bytes + SliceBytes;
         if (_held?.Limiter == limiter)
         {
             await Task.Yield();
             return;
         }
-        Dispose();
-        _held = (limiter, await limiter.AcquireAsync(cost, cancellationToken).ConfigureAwait(false));
+        _held?.Permit.Dispose();
+        _held = (limiter, await limiter.AcquireAsync(cost, abandoned).ConfigureAwait(false));
     }
 }

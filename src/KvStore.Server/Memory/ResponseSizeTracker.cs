@@ -84,6 +84,8 @@ internal sealed class ResponseSizeTracker
         if (Bytes > maxNow)
             throw new NodeException(budget.Pressure.Error($"a response may take {maxNow >> 20} MiB; "
                 + "read the interval in pages with a limit, or try again later"));
+        // Otherwise a busy node would admit one list after another, and they would all become too slow to finish.
+        _permit?.Renew();
         var wanted = Math.Min(Bytes + expectedBytes, max);
         if (wanted > UnlimitedBytesMax && (_permit ??= budget.Reads.Lists.TryAcquire()) is null)
             throw new NoRoomException(wanted);

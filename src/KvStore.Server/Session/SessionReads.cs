@@ -144,7 +144,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         NodeException refused => refused.Error,
         OperationCanceledException =>
-            new NodeError(NodeErrorCode.DeadlineExceeded, "the session stream was closed before the read completed"),
+            new NodeError(NodeErrorCode.DeadlineExceeded, "the read timed out, or its session stream was closed"),
         InvalidProtocolBufferException malformed =>
             new NodeError(NodeErrorCode.InvalidArgument, $"the batch is not well-formed protobuf: {malformed.Message}"),
         InvalidDataException => new NodeError(NodeErrorCode.Internal, failure.Message),
@@ -212,8 +212,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                     await GetAsync(operation.Get, range, recorded, memory, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.Scan:
-                result.Scan = await _scans.PageAsync(range, operation.Scan, recorded, memory, cancellationToken)
-                    .ConfigureAwait(false);
+                result.Scan = await _scans.PageAsync(range, operation.Scan, recorded, memory,
+                    CallTimeLimit.Of(timeoutMilliseconds), cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =

@@ -39,6 +39,8 @@ internal sealed class NodeServer : IApiTransport, IDisposable
         _api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
             new CallRecorder(new SlowCalls(NullLogger.Instance), clock), reports: null, disk, clock,
             CancellationToken.None);
+        // A seed must take the same course on every machine.
+        _api.Budget.Reads = new(cores: 2, time);
         _api.Services.ServeThrough(this);
         if (channels is not null) node.Forwarder.Start(_api.CreateFrameServer(clock));
         Stopped = _stopped.Token;

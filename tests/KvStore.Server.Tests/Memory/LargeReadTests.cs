@@ -29,6 +29,7 @@ public sealed class LargeReadTests : IAsyncLifetime
     {
         _nodes = await SomeNodes.StartAsync(2, replicas: 1, EtcdNode.WithLongTimeouts);
         _client = await SingleNode.ConnectAsync(_nodes.Endpoints);
+        await _client.Keyspace("etcd").GetAsync("a");
         _channels.AddRange(_nodes.Endpoints.Select(EtcdNode.Dial));
         // On this clock, permits never expire.
         foreach (var server in _nodes.Servers) server.Budget!.Reads = new(cores: 1, new ManualTimeProvider());
@@ -44,13 +45,10 @@ public sealed class LargeReadTests : IAsyncLifetime
     [Fact]
     public async Task Large_reads_wait_for_a_permit_while_small_ones_pass()
     {
-        var range = (await _client.Cluster.MapAsync()).Ranges.Single(each => each.Keyspace == "etcd");
-        var holder = _nodes.Server(1).Node!.RunsReplica(new(range.Group)) ? 1 : 2;
+        var (holder, route) = FindRange();
         var (direct, forwarding) = (_channels[holder - 1], _channels[2 - holder]);
         var (reads, relayed) = (ReadsOf(holder), ReadsOf(3 - holder));
-        var (kv, backup) = (new Kv.KvClient(direct), new Protocol.V1.Backup.BackupClient(direct));
-        var header = (await kv.ScanAsync(Scan, EtcdCaller.Patient)).Header;
-        var route = new Route { RangeId = header.RangeId, Epoch = header.Epoch };
+        var backup = new Protocol.V1.Backup.BackupClient(direct);
         var after = await HoldAsync(begin: true);
         await LoadAsync(_client.Keyspace("etcd"));
         var changes = new ReadChangesRequest { Route = route, After = after, Through = await HoldAsync(begin: false) };
@@ -66,9 +64,9 @@ public sealed class LargeReadTests : IAsyncLifetime
         await WaitsAsync(reads.Pages, direct, "kvstore.v1.Kv/Scan", new ScanRequest(Scan) { MinModRevision = 1 });
         await WaitsAsync(reads.Pages, direct, "kvstore.v1.Kv/Session", new SessionRequest { Batches = { batch } });
         await WaitsAsync(reads.Pages, direct, "kvstore.v1.Backup/ReadChanges", changes);
-        await WaitsAsync(reads.Pages, direct, "kvstore.v1.Backup/ReadRange", new ReadRangeRequest { Route = route });
-        await WaitsAsync(relayed.Pages, forwarding, "kvstore.v1.Kv/Scan", Scan);
-        await WaitsAsync(relayed.Pages, forwarding, "etcdserverpb.KV/Range", list);
+        await WaitsAsync(reads.Messages, direct, "kvstore.v1.Backup/ReadRange", new ReadRangeRequest { Route = route });
+        await WaitsAsync(relayed.Messages, forwarding, "kvstore.v1.Kv/Scan", Scan);
+        await WaitsAsync(relayed.Messages, forwarding, "etcdserverpb.KV/Range", list);
         await WaitsAsync(reads.Lists, direct, "etcdserverpb.KV/Range", list);
         await ExpectWaitAsync(reads.Pages, "an HTTP list", async () =>
             (await http.GetByteArrayAsync(new Uri("/v1/keyspaces/etcd/keys?prefix=a", UriKind.Relative))).Length);
@@ -78,7 +76,7 @@ public sealed class LargeReadTests : IAsyncLifetime
             using var response = await http.PostAsync(new Uri("/v3/kv/range", UriKind.Relative), body);
             return (await response.Content.ReadAsByteArrayAsync()).Length;
         });
-        await WaitsAsync(reads.Pages, direct, "kvstore.v1.Watch/Watch", new WatchRequest { Create = watch });
+        await WaitsAsync(reads.Messages, direct, "kvstore.v1.Watch/Watch", new WatchRequest { Create = watch });
 
         async Task<ulong> HoldAsync(bool begin) => (await backup.HoldHistoryAsync(
             new() { Route = route, Name = "test", Log = 1, Run = 1, Begin = begin }, EtcdCaller.Patient)).Revision;
@@ -103,8 +101,7 @@ public sealed class LargeReadTests : IAsyncLifetime
     {
         const int Lists = 5;
         await LoadAsync(_client.Keyspace("etcd"));
-        var node = _nodes.Server(1).Node!;
-        var holder = node.RunsReplica(node.Map!.Ranges.Single(range => range.IsEtcd).Group) ? 1 : 2;
+        var (holder, _) = FindRange();
         var permit = ReadsOf(holder).Lists.TryAcquire()!;
 
         var lists = Task.WhenAll(Enumerable.Range(0, Lists).Select(_ => ReadAsync(_channels[holder - 1],
@@ -115,6 +112,39 @@ public sealed class LargeReadTests : IAsyncLifetime
         Assert.Equal(0, _nodes.Server((ulong)holder).Node!.Memory.Clients.BytesOf(ClientMemoryKind.LargeResponses));
         permit.Dispose();
         Assert.All(await lists, bytes => Assert.True(bytes > Keys * ValueBytes));
+    }
+
+    [Fact]
+    public async Task A_waiting_scan_of_a_session_fails_at_its_timeout()
+    {
+        await LoadAsync(_client.Keyspace("etcd"));
+        var (holder, route) = FindRange();
+        using var permit = ReadsOf(holder).Pages.TryAcquire();
+        using var session = new Kv.KvClient(_channels[holder - 1]).Session(EtcdCaller.Patient);
+        var batch = new Batch { Route = route, TimeoutMs = 1, Operations = { new Operation { Id = 1, Scan = Scan } } };
+
+        await session.RequestStream.WriteAsync(new() { Batches = { batch } });
+
+        Assert.True(await session.ResponseStream.MoveNext(CancellationToken.None));
+        Assert.Equal(ErrorCode.DeadlineExceeded, session.ResponseStream.Current.Results.Single().Error.Code);
+    }
+
+    [Fact]
+    public async Task A_backup_that_waits_for_other_searches_keeps_its_stream_alive()
+    {
+        const int ManyKeys = 20_001;
+        await _client.Keyspace("etcd")
+            .LoadAsync([.. Enumerable.Range(0, ManyKeys).Select(i => new KvLoadEntry($"a/{i:D5}", "1"))]);
+        var (holder, route) = FindRange();
+        var permit = ReadsOf(holder).Searches.TryAcquire()!;
+        using var call = new Protocol.V1.Backup.BackupClient(_channels[holder - 1])
+            .ReadRange(new() { Route = route, ByRevision = true }, EtcdCaller.Patient);
+
+        for (var i = 0; i < 2; i++) Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
+
+        Assert.Equal(1, ReadsOf(holder).Searches.Waiting);
+        permit.Dispose();
+        Assert.Equal(ManyKeys, (await call.ResponseStream.ReadAllAsync().ToListAsync()).Sum(piece => piece.Kvs.Count));
     }
 
     private static Task LoadAsync(IKvOperations keyspace) => keyspace.LoadAsync([.. Enumerable.Range(0, Keys)
@@ -133,6 +163,13 @@ public sealed class LargeReadTests : IAsyncLifetime
         while (await call.ResponseStream.MoveNext(CancellationToken.None))
             if (call.ResponseStream.Current.Length > LargeReads.SmallBytesMax) break;
         return call.ResponseStream.Current?.Length ?? 0;
+    }
+
+    private (int Holder, Route Route) FindRange()
+    {
+        var node = _nodes.Server(1).Node!;
+        var range = node.Map!.Ranges.Single(each => each.IsEtcd);
+        return (node.RunsReplica(range.Group) ? 1 : 2, new Route { RangeId = range.Id.Value, Epoch = range.Epoch });
     }
 
     private LargeReads ReadsOf(int node) => _nodes.Server((ulong)node).Budget!.Reads;

@@ -62,6 +62,53 @@ public sealed class ReadLimiterTests
         await continued;
     }
 
+    [Fact]
+    public void A_read_that_makes_progress_keeps_or_regains_its_permit()
+    {
+        var first = _limiter.TryAcquire()!;
+        _time.AdvanceTo(HoldMax);
+        var second = _limiter.TryAcquire()!;
+
+        first.Renew();
+
+        Assert.Null(_limiter.TryAcquire());
+        second.Dispose();
+        Assert.Null(_limiter.TryAcquire());
+        first.Dispose();
+        Assert.NotNull(_limiter.TryAcquire());
+    }
+
+    [Fact]
+    public async Task Reads_run_in_order_but_the_newest_follows_one_that_started_too_late()
+    {
+        using var timeout = new CancellationTokenSource();
+        var late = await _limiter.AcquireAsync(1, timeout.Token);
+        List<Task<ReadLimiter.Permit>> waiting = [AcquireAsync(1), AcquireAsync(1), AcquireAsync(1)];
+
+        await timeout.CancelAsync();
+        late.Dispose();
+
+        foreach (var expected in (Task[])[waiting[2], waiting[0], waiting[1]])
+        {
+            var next = await Task.WhenAny(waiting);
+            Assert.Same(expected, next);
+            waiting.Remove(next);
+            (await next).Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task A_running_read_stops_when_its_caller_has_left()
+    {
+        using var caller = new CancellationTokenSource();
+        using var pacer = new ReadPacer(new(cores: 1, _time), Mebibyte, pageBytes: 6 * Mebibyte, caller.Token);
+        await pacer.AdvanceAsync(Mebibyte);
+
+        await caller.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pacer.AdvanceAsync(2 * Mebibyte).AsTask());
+    }
+
     private Task<ReadLimiter.Permit> AcquireAsync(long cost) =>
         _limiter.AcquireAsync(cost, CancellationToken.None).AsTask().WaitAsync(Patiently.Limit);
 }
