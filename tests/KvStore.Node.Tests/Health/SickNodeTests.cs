@@ -1,4 +1,3 @@
-using KvStore.Node.Health;
 using KvStore.Raft;
 using KvStore.Simulation.Faults;
 using KvStore.StateMachine.Protos.Commands;
