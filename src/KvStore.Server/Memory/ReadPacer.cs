@@ -52,6 +52,7 @@ internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, Can
         _sliceEnd = _bytes + SliceBytes;
         if (_held?.Limiter == limiter)
         {
+            _held.Value.Permit.Renew();
             await Task.Yield();
             return;
         }
