@@ -95,16 +95,19 @@ internal static class SpeedProblems
             Command = "kvctl top --once --sort bytes",
         };
 
-    /// <summary>A node that stalls also answers pings late.</summary>
+    /// <summary>A node that stalls also answers pings late, and a relay lengthens round trips too.</summary>
     private static Problem? Links(NodeReport node) =>
-        node.Vitals?.Ailment != NodeAilment.SlowLinks || Stalls(node) ? null
+        node.Vitals?.Ailment != NodeAilment.SlowLinks || Stalls(node)
+        || node.Vitals.Links.Any(link => link.RelayNode > 0) ? null
         : new(ProblemKind.SlowLinks, $"The links of node {node.Id} are slow.")
         {
             Evidence = "Its round trips are much longer than those between the other nodes: "
                 + List(node.Status!.RoundTripMicroseconds.OrderBy(peer => peer.Key)
                     .Select(peer => $"{Microseconds(peer.Value)} to node {peer.Key}")) + ".",
             Effect = $"Calls that cross these links are slow. {Leadership(node)}",
-            Remedy = "Check whether its network interface is saturated or faulty.", Command = "kvctl slow",
+            Remedy = "If it is far from the other nodes, give it another Region. Otherwise, check whether its network "
+                + "interface is saturated or faulty.",
+            Command = "kvctl slow",
         };
 
     /// <summary>Completes a sentence with the best value of the other nodes.</summary>

@@ -87,6 +87,16 @@ public sealed class ClusterProblemsTests
     }
 
     [Fact]
+    public void Round_trips_through_a_relay_are_not_blamed_on_slow_links()
+    {
+        _nodes[2].Vitals!.Ailment = NodeAilment.SlowLinks;
+        Assert.Equal("slow_links 2", Diagnose());
+        Cut(1, 2);
+        _nodes[2].Vitals!.Links[0].RelayNode = 3;
+        Assert.Equal("cut_link 1 2", Diagnose());
+    }
+
+    [Fact]
     public void A_node_that_is_cut_off_is_one_problem_which_includes_its_symptoms()
     {
         Cut(1, 3);
