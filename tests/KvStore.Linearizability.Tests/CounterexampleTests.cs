@@ -46,6 +46,7 @@ public sealed class CounterexampleTests
         var swap = Operation.CompareAndSwap(2, "x", "old", "a", call: 20).Swapped(at: 50);
         var rival = Operation.CompareAndSwap(3, "x", "old", "b", call: 21).Swapped(at: 51);
         var ownWrite = new Transaction([], [TransactionStep.Put("x", 1), TransactionStep.Get("x")], []);
+        var both = new Transaction([new("x", "old"), new("y", Value.Absent)], [], []);
         (List<Operation> History, string Ending)[] cases =
         [
             ([StaleRead], "absent at the start, and no operation wrote the value that it found."),
@@ -58,6 +59,8 @@ public sealed class CounterexampleTests
                 "step 1 had set the key to \"old\" and returned before this call began."),
             ([Operation.Transact(1, ownWrite, 0).ReturnedResult(new(TransactionBranch.Then, [default, new(2)]), 5)],
                 "contradicts its own writes."),
+            ([WriteOld, Operation.Transact(2, both, 20).ReturnedResult(new(TransactionBranch.Else, []), 25)],
+                "took its else branch, but all its conditions hold after step 1."),
         ];
         foreach (var (history, ending) in cases)
         {

@@ -9,6 +9,7 @@ internal sealed class Conflict
     private readonly IReadOnlyList<Operation> _order;
     private readonly Operation _offending;
     private readonly Value[] _values;
+    private readonly bool _meetsAllConditions;
 
     public Conflict(IReadOnlyList<Operation> order, Operation offending)
     {
@@ -18,6 +19,8 @@ internal sealed class Conflict
         // If the transaction's conditions selected the recorded branch, none of them is the contradiction.
         var skipped = offending.Transaction is { } transaction
             && transaction.BranchIn(state) == offending.TransactionResult!.Taken ? transaction.If.Count : 0;
+        _meetsAllConditions = skipped == 0
+            && offending is { Transaction.If.Count: > 1, TransactionResult.Taken: TransactionBranch.Else };
         Contradicted = offending.Observations().Skip(skipped).Where(each => !each.HoldsIn(state))
             .Cast<Observation?>().FirstOrDefault();
 
@@ -59,6 +62,10 @@ internal sealed class Conflict
     {
         var subject = $"The {NameOf(original.Kind)} of client {original.Client}";
         if (Contradicted is not { } observation) return $"{subject} returned a result that contradicts its own writes.";
+        // An else branch does not show which of several conditions was false.
+        if (_meetsAllConditions)
+            return $"{subject} took its else branch, but all its conditions hold "
+                + (_order.Count == 0 ? "at the start." : $"after step {_order.Count}.");
         var (key, value) = (Text.Format(observation.Key), Text.Format(observation.Value));
         var found = (observation.IsEqual, observation.Value.IsAbsent) switch
         {
