@@ -57,7 +57,8 @@ internal sealed class RunSections(Html html, RunReport report)
         html.Write($"""
             <section id="gaps"><h2>How long clients were affected</h2>
             <p class="note">A gap lasts from a call until it succeeds or, if it fails, until the next call of its kind
-            does. The percentiles are those of the completed calls.</p>
+            does. An outage of only some keys therefore shows as failed calls rather than as a long gap. The percentiles
+            are those of the completed calls.</p>
             <div class="table"><table><tr><th>Call</th><th class="number">Completed</th><th class="number">Failed</th>
             <th class="number">Unknown</th><th class="number">Median</th><th class="number">p99</th>
             <th class="number">Longest gap</th><th></th><th class="number">From</th><th>Faults during the gap</th></tr>
