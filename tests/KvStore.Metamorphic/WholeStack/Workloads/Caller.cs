@@ -36,7 +36,8 @@ internal sealed class Caller(StackWorld world, KvClient client, string name, Tim
         string Describe() => $"{what} of {name} {(error is null ? "returned" : "failed")} after "
             + $"{(world.Now - began).TotalSeconds:F3} s{(error is null ? "" : $" ({error.Outcome}: {error.Message})")}";
         world.Log(Describe);
-        if (error is null || isAnswer?.Invoke(error) == true)
+        // A write cannot be repeated if an attempt was lost and its session has been evicted, but it must end in time.
+        if (error is null or KvSessionExpiredException { OutcomeUnknown: true } || isAnswer?.Invoke(error) == true)
         {
             if (world.Now - began > bound) world.Primary.Progress.Check(Describe(), began, bound);
         }
