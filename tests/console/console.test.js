@@ -76,7 +76,7 @@ describe("a cluster without users", () => {
 
   test("a node's page shows its memory by use, its events and its settings", async () => {
     const page = await cluster.open("overview");
-    await page.getByRole("link", { name: "Node 2" }).click();
+    await page.getByRole("link", { name: "Node 2" }).first().click();
     await page.getByRole("row", { name: /^index [\d.]+ (B|KiB|MiB)$/ }).waitFor();
     await click(page, "Show settings and log");
     await page.getByRole("row", { name: "NodeId 2", exact: true }).waitFor();
