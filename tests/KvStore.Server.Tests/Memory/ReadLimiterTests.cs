@@ -64,9 +64,8 @@ public sealed class ReadLimiterTests
         // The search outlasts its permit's time, but makes progress.
         _time.AdvanceTo(TimeSpan.FromSeconds(2));
         await pacer.AdvanceAsync(2 * Mebibyte);
-        _ = reads.Searches.AcquireAsync(1, CancellationToken.None).AsTask();
         _time.AdvanceTo(TimeSpan.FromSeconds(4));
-        Assert.Equal(1, reads.Searches.Waiting);
+        Assert.Null(reads.Searches.TryAcquire());
     }
 
     [Fact]
