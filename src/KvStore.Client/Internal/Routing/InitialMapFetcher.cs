@@ -2,13 +2,23 @@ namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
 /// Asks for a client's first cluster map with as few connections as possible, because each costs a TLS handshake on
-/// both sides. It dials one endpoint, and the others only if that one fails or is slow.
+/// both sides. It dials one endpoint after another until one answers, and all the rest if that takes too long.
 /// </summary>
 /// <param name="timeout">The client's connect timeout. Each waiting period is a quarter of this time.</param>
 /// <param name="turns">Limits how many clients dial at once.</param>
 internal sealed class InitialMapFetcher(TimeSpan timeout, DialLimiter turns)
 {
-    private static readonly TimeSpan TimeLimitMax = TimeSpan.FromMilliseconds(500);
+    /// <summary>
+    /// The longest time that an unresponsive endpoint can delay a client. It must be well above the 0.5 s of CPU time
+    /// that a new process needs for its first connection, because more handshakes only slow a busy machine further.
+    /// </summary>
+    private static readonly TimeSpan HeadStartMax = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>The timeout of a call, which may have to wait for the map. It can shorten the head start.</summary>
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>Measures the head start. Tests replace it with virtual time.</summary>
+    public TimeProvider Timers { get; init; } = Ambient.Time;
 
     /// <returns>The requests that were started. The result of a request is null if it returned a map.</returns>
     public async Task<List<Task<Failure?>>> AskAsync(string[] addresses, Func<string, Task<Failure?>> ask)
@@ -19,18 +29,30 @@ internal sealed class InitialMapFetcher(TimeSpan timeout, DialLimiter turns)
         List<Task<Failure?>> requests = [];
         try
         {
-            var first = ask(addresses[0]);
-            requests.Add(first);
-            var timeLimit = Ambient.Delay(Backoff.WithJitter(waitMax < TimeLimitMax ? waitMax : TimeLimitMax));
-            if (await Task.WhenAny(first, timeLimit).ConfigureAwait(false) != first
-                || await first.ConfigureAwait(false) is not null)
-                requests.AddRange(addresses[1..].Select(ask));
+            requests.Add(ask(addresses[0]));
+            var headStart = Task.Delay(HeadStart(), Timers);
+            while (requests.Count < addresses.Length)
+            {
+                var last = requests[^1];
+                if (await Task.WhenAny(last, headStart).ConfigureAwait(false) != last)
+                    requests.AddRange(addresses[requests.Count..].Select(ask));
+                else if (await last.ConfigureAwait(false) is null) break;
+                else requests.Add(ask(addresses[requests.Count]));
+            }
             return requests;
         }
         finally
         {
             if (hasTurn) _ = ReleaseTurnAfterAnyAsync([.. requests]);
         }
+    }
+
+    /// <summary>Returns a quarter of the shorter timeout, randomly shortened by up to a quarter.</summary>
+    private TimeSpan HeadStart()
+    {
+        var quarter = Math.Min(timeout.Ticks, CallTimeout.Ticks) / 4;
+        var half = TimeSpan.FromTicks(Math.Min(quarter, HeadStartMax.Ticks) / 2);
+        return half + Backoff.WithJitter(half);
     }
 
     /// <summary>
