@@ -82,6 +82,11 @@ export class Discovery {
     this.#dueAt = 0;
   }
 
+  /** Returns whether a node answers for the client's cluster. */
+  async probe(node: Endpoint): Promise<boolean> {
+    return await this.#listNodes(node) !== undefined;
+  }
+
   async #refresh(source: Endpoint): Promise<void> {
     const addresses = (await this.#listNodes(source))?.map(node => node.address) ?? [];
     const listed = addresses.map(address => this.#endpoints.resolve(address, source.isSecure));
@@ -97,7 +102,7 @@ export class Discovery {
     if (!listed.some(node => this.#endpoints.has(node))) return;
     // A failover to an unreachable address would take long enough to lose a lease, so each new one is tried first.
     const usable = await Promise.all(listed.map(async node =>
-      this.#endpoints.has(node) || await this.#listNodes(node) ? [node] : []));
+      this.#endpoints.has(node) || await this.probe(node) ? [node] : []));
     this.#endpoints.learn(usable.flat());
   }
 

@@ -14,7 +14,7 @@ export interface Endpoint {
   basePath: string;
 }
 
-/** The nodes of a client. All requests go to the current node until it fails. */
+/** The nodes of a client. Retries and requests without a known leader go to the current node until it fails. */
 export class Endpoints {
   readonly #given: Endpoint[] = [];
   /** The nodes whose failure has been logged, and that have not answered since. */
@@ -23,6 +23,7 @@ export class Endpoints {
   readonly #warn: (message: string) => void;
   /** The given endpoints, followed by the learned ones. */
   #all = this.#given;
+  #discovered = new Map<string, Endpoint>();
   #current: Endpoint;
 
   /** @param list Endpoints with commas between them. A port alone uses the scheme and the host before it. */
@@ -54,6 +55,11 @@ export class Endpoints {
     return this.#given;
   }
 
+  /** The nodes that the cluster has listed, by their advertised addresses. */
+  get discovered(): ReadonlyMap<string, Endpoint> {
+    return this.#discovered;
+  }
+
   get current(): Endpoint {
     return this.#current;
   }
@@ -72,12 +78,18 @@ export class Endpoints {
   learn(nodes: Endpoint[]): void {
     const hasNews = nodes.some(node => !this.has(node));
     this.#all = [...new Set([...this.#given, ...nodes])];
+    this.#discovered = new Map(nodes.map(node => [node.url.replace(/^https?:\/\//, ""), node]));
     if (hasNews) this.#current = this.#choose(nodes, Math.floor(Math.random() * nodes.length));
     else if (!this.has(this.#current)) this.#current = this.#given[0] as Endpoint;
   }
 
   markWorking(endpoint: Endpoint): void {
     this.#failing.delete(endpoint);
+  }
+
+  /** Keeps failovers away from a node for a while. */
+  avoid(endpoint: Endpoint): void {
+    this.#failedAt.set(endpoint, performance.now());
   }
 
   /**
@@ -87,7 +99,7 @@ export class Endpoints {
     // A node that throttles has not failed.
     const isThrottled = code === "RESOURCE_EXHAUSTED";
     if (isThrottled) this.#failedAt.delete(endpoint);
-    else this.#failedAt.set(endpoint, performance.now());
+    else this.avoid(endpoint);
     if (this.current !== endpoint) return;
     this.#current = this.#choose(this.#all, this.#all.indexOf(endpoint) + 1);
     if (isThrottled || reason === "STANDBY" || this.#failing.has(endpoint)) return;

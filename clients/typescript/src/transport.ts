@@ -8,6 +8,7 @@ import {
   abortError, backlogError, connectionError, foreignReplyError, replyError, successorError, withRefusal,
 } from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
+import { isVerdict, Leaders } from "./leaders.js";
 import { LockNames } from "./lock-names.js";
 import { NodeConnector } from "./node-connector.js";
 import type { ClientOptions } from "./options.js";
@@ -26,6 +27,11 @@ import { WriteLimiter } from "./write-limiter.js";
 const writeTimeoutMaxMs = 240_000;
 /** The part of its timeout for which a write waits for its turn. A later start would risk an unknown outcome. */
 const queuedShare = 0.8;
+/**
+ * The part of an attempt's time limit that a leader gets. By default, it is about as long as an election, for which a
+ * forwarded call would wait too.
+ */
+const leaderShare = 0.2;
 /** These writes do not wait for a turn, because a job whose ending fails runs again. */
 const jobEnding = /\.(complete|fail|release)$/;
 const sequenceHeader = "Idempotency-Sequence";
@@ -54,6 +60,7 @@ export class Transport {
   readonly #connector: Connector;
   readonly #signIn: SignIn | undefined;
   readonly #discovery: Discovery;
+  readonly #leaders: Leaders;
   readonly #closed = new AbortController();
   readonly #writes = new WriteLimiter();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
@@ -69,6 +76,7 @@ export class Transport {
     this.keyspace = `keyspaces/${segment(keyspace)}`;
     this.lockNames = new LockNames(this, options.lockScope);
     this.endpoints = new Endpoints(endpoints, options, this.warn);
+    this.#leaders = new Leaders(this.endpoints, this.keyspace);
     const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
     this.#connector = http && https ? new NodeConnector(http, https, options) : new FetchConnector(options);
     // An application's fetch can be a mock or a proxy, which expects only the given endpoints.
@@ -173,9 +181,11 @@ export class Transport {
     const attemptMs = call.attemptTimeoutMs ?? this.#options.attemptTimeoutMs ?? 5000;
     const attempts = new Attempts(!!call.isWrite);
     let takeovers = call.takeovers ?? this.takeovers;
+    let wasSent = false;
     for (;;) {
       const { mayHaveApplied, failures } = attempts;
       let endpoint: Endpoint | undefined;
+      let leader: Endpoint | undefined;
       let token: string | undefined;
       try {
         signal?.throwIfAborted();
@@ -188,15 +198,26 @@ export class Transport {
         if (takeovers !== this.takeovers && (call.takeovers !== undefined || mayHaveApplied && call.isWrite))
           throw successorError();
         takeovers = this.takeovers;
-        endpoint = request.endpoint = call.endpoint ?? this.endpoints.current;
+        const known = wasSent ? undefined : this.#leaders.route(call, request.headers);
+        if (known !== this.endpoints.current) leader = known;
+        endpoint = request.endpoint = call.endpoint ?? leader ?? this.endpoints.current;
+        wasSent = true;
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
         this.#discovery.mark(request.headers);
         const limitMs = Math.min(waitMs + attemptMs * attempts.patience, deadline - performance.now());
-        return await this.#attempt(call, request, limitMs, read);
+        return await this.#attempt(call, request, leader ? limitMs * leaderShare : limitMs, read);
       } catch (error) {
         if (error === signal?.reason) throw abortError(error, !!call.isWrite && (mayHaveApplied || !!endpoint));
         if (!(error instanceof KvError) || call.endpoint) throw error;
+        if (leader && !isVerdict(error)) {
+          this.#avoidLeader(leader, error);
+          // Unless it is throttled, the call starts again at once, and a write keeps its slot.
+          if (error.code !== "RESOURCE_EXHAUSTED") {
+            attempts.mayHaveApplied = error.outcomeUnknown;
+            continue;
+          }
+        }
         attempts.record(error, token);
         if (error.status === 401 && token) signIn?.discard(token);
         if (attempts.isFirstRefusedToken(error, token)) continue;
@@ -219,6 +240,23 @@ export class Transport {
         });
       }
     }
+  }
+
+  /** Lets the current node forward the calls of a leader at which an attempt has failed. */
+  #avoidLeader(leader: Endpoint, { code, status }: KvError): void {
+    const wasInUse = this.#leaders.suspend(leader);
+    if (!["UNAVAILABLE", "DEADLINE_EXCEEDED", "UNTRUSTED_CERTIFICATE"].includes(code)) return;
+    if (status === undefined) this.#connector.closeIdle?.(leader);
+    this.endpoints.avoid(leader);
+    if (wasInUse) this.warn(`The node ${leader.url} failed (${code}). Another node forwards its calls.`);
+  }
+
+  /** Stores the reply's hint, and probes its node if necessary. No call waits for the result. */
+  #learnLeader(reply: Reply): void {
+    const node = this.#leaders.learn(reply);
+    if (!node) return;
+    this.#discovery.probe(node).then(works => works && this.#leaders.markWorking(node),
+      (error: unknown) => this.warn(`The probe of ${node.url} failed. ${String(error)}`));
   }
 
   #leaveClosedSite(error: KvError, endpoint: Endpoint | undefined): void {
@@ -248,6 +286,7 @@ export class Transport {
             : isFromNode(call, reply) ? undefined : foreignReplyError(reply, mayWrite);
           if (error) reply.stream?.cancel();
           this.#discovery.observe(request.headers, reply, this.warn);
+          this.#learnLeader(reply);
           if (!error?.isTransient) this.endpoints.markWorking(endpoint);
           if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
           else return reject(error);

@@ -1,6 +1,7 @@
 extern alias sdk;
 
 using System.Text.Json;
+using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
@@ -73,6 +74,9 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
             await CallAsync<OpenSessionRequest, OpenSessionResponse>(registration).ConfigureAwait(false);
         return key.FirstWrite;
     }
+
+    /// <inheritdoc cref="LeaderHint.Add"/>
+    public void NameLeaderOf(ByteString key) => LeaderHint.Add(context, backend, target.Keyspace, key.Span);
 
     /// <summary>Returns an invoker for generated gRPC clients.</summary>
     public CallInvoker Connect() => backend.Nested.For(context.Request);

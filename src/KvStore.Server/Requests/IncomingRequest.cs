@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Node.Workers;
+using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Hosting;
@@ -30,6 +31,9 @@ internal abstract class IncomingRequest
 
     /// <summary>The timestamp at which the time limit of a route began, or null.</summary>
     public long? LimitBegan { get; set; }
+
+    /// <summary>The leader that has served the last forwarded call of this request, if there was one.</summary>
+    public (GroupId Group, NodeId Leader) ForwardedTo { get; set; }
 
     public bool IsForwarded => Header(ForwardedHeader) is not null;
 

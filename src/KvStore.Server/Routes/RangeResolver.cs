@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Routing;
 using KvStore.Protocol.V1;
+using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Ranges;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
@@ -38,6 +39,10 @@ internal sealed class RangeResolver(KvNode node)
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.Internal, $"keyspace '{name}' has no range for the key"));
     }
+
+    /// <summary>Returns the address at which clients reach another node, or an empty string.</summary>
+    public string ClientAddressOf(NodeId id) =>
+        Map.Find(id) is { } other ? ClientAddresses.Find(node, other, authority: null) : "";
 
     public static string OrDefault(string keyspace) => keyspace.Length == 0 ? "default" : keyspace;
 

@@ -90,6 +90,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
                     var call = new ApiCall<TRequest, TResponse>(context, request, null, responses);
                     var response = await peer.SendAsync(method, call, routing.Headers ?? []).ConfigureAwait(false);
                     search.RememberServer(next);
+                    if (leads is not null) context.Request.ForwardedTo = (group, next);
                     return response!;
                 }
                 catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound && !hadMap)

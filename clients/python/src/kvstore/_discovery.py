@@ -56,7 +56,12 @@ class Discovery:
         # Once the main thread has finished, as in `atexit`, no thread can be started.
         if _clock.now() >= process.discovery_due_at and threading.main_thread().is_alive():
             process.discovery_due_at = _clock.after(_STANDBY_INTERVAL if self._generation < 0 else _INTERVAL)
-            process.runtime.cancel_discovery = process.runtime.start(self._refresh(process, source))
+            process.runtime.discoveries[None] = process.runtime.start(self._refresh(process, source))
+
+    def learn_leader(self, process: ProcessState, hint: bytes) -> None:
+        """Stores the hint, and probes its node if necessary. No call waits for the result."""
+        if (node := process.leaders.learn(hint)) and threading.main_thread().is_alive():
+            process.runtime.discoveries[node.url] = process.runtime.start(self._probe(process, node))
 
     def observe(self, process: ProcessState, call: Call, response: Response) -> None:
         """Adopts the id of the answering cluster, unless another request has already replaced the id that was sent."""
@@ -93,6 +98,10 @@ class Discovery:
         for endpoint in process.given if len(process.given) > 1 else []:
             if endpoint is not source and endpoint not in listed:
                 await self._list_nodes(endpoint)
+
+    async def _probe(self, process: ProcessState, node: Endpoint) -> None:
+        if await self._list_nodes(node):
+            process.leaders.mark_working(node)
 
     async def _list_nodes(self, endpoint: Endpoint) -> list[Endpoint]:
         """Returns no nodes if this one is unreachable, belongs to another cluster, or is too old to have the route."""

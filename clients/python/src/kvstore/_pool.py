@@ -7,6 +7,9 @@ from . import _clock
 from ._settings import Endpoint
 
 _IDLE_MAX = 64
+# A client that calls the leaders of many nodes must not use up the process's file descriptors.
+_IDLE_TOTAL_MAX = 256
+_IDLE_RESERVED = 16
 # Nodes close a connection after 130 s, and firewalls can drop it silently.
 _IDLE_TIME_MAX = 50
 
@@ -68,7 +71,7 @@ class Pool:
         idle.append((connection, now + _IDLE_TIME_MAX))
         # Another thread can take the last connection at any time.
         with suppress(IndexError):
-            while self._is_draining or len(idle) > _IDLE_MAX or idle[0][1] < now:
+            while self._is_draining or self._is_surplus(len(idle)) or idle[0][1] < now:
                 idle.popleft()[0].close()
 
     def discard(self, endpoint: Endpoint) -> None:
@@ -86,3 +89,9 @@ class Pool:
         self.drain()
         for connection in self.interruptible.copy():
             connection.interrupt()
+
+    def _is_surplus(self, count: int) -> bool:
+        """Whether one node has too many idle connections."""
+        if count <= _IDLE_RESERVED:
+            return False
+        return count > _IDLE_MAX or sum(map(len, self._idle.copy().values())) > _IDLE_TOTAL_MAX

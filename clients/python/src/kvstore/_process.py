@@ -5,6 +5,7 @@ import random
 
 from . import _clock
 from ._errors import KvError
+from ._leaders import Leaders
 from ._runtime import Runtime
 from ._settings import Endpoint
 
@@ -24,7 +25,8 @@ class ProcessState:
         self.given = self.endpoints
         self.discovery_due_at = -math.inf if spread else math.inf
         self.endpoint = self.endpoints[0]
-        """The node that receives all requests until it fails."""
+        """The node that receives all requests without a known leader, and all retries, until it fails."""
+        self.leaders = Leaders()
         self.idle_keys: list[tuple[str, int]] = []
         """The idempotency keys that no request is using, with their last sequence numbers."""
         self.runtimes: dict[object, Runtime] = {}
@@ -47,6 +49,7 @@ class ProcessState:
         """Replaces the discovered nodes. If any is new, the client moves to a random one, which spreads the clients."""
         has_news = any(node not in self.endpoints for node in nodes)
         self.endpoints = list(dict.fromkeys(self.given + nodes))
+        self.leaders.restrict_to(nodes)
         if has_news:
             self.endpoint = min(random.SystemRandom().sample(nodes, len(nodes)), key=self._avoidance)
         elif self.endpoint not in self.endpoints:
@@ -71,6 +74,14 @@ class ProcessState:
             # The detail of a node's error can contain a key.
             cause = repr(error.__cause__) if error.__cause__ else error.code
             log.warning("Node %s has failed (%s). %s.", failed.url, cause, action)
+
+    def avoid_leader(self, leader: Endpoint, error: KvError) -> None:
+        """Lets the current node forward the calls of a leader at which an attempt has failed."""
+        was_in_use = self.leaders.suspend(leader)
+        if error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "UNTRUSTED_CERTIFICATE"):
+            self._failed_at[leader] = _clock.now()
+            if was_in_use:
+                log.warning("Node %s has failed (%s). Another node forwards its calls.", leader.url, error.code)
 
     def _avoidance(self, node: Endpoint) -> float:
         """Ranks a recently failed node last, because an isolated node responds only after waiting for a leader."""

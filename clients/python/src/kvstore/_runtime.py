@@ -38,7 +38,8 @@ class Runtime(ABC):
 
     def __init__(self) -> None:
         self.pool = Pool()
-        self.cancel_discovery: Callable[[], object] = lambda: None
+        self.discoveries: dict[str | None, Callable[[], object]] = {}
+        """Cancels the last probe of each URL, and under None, the last refresh of the list of nodes."""
 
     @staticmethod
     @abstractmethod

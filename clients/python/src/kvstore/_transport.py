@@ -21,6 +21,7 @@ from ._failures import (
     successor_error,
 )
 from ._json import dumps
+from ._leaders import is_verdict
 from ._origin import is_event_stream, is_from_node
 from ._prefix import KeyPrefix
 from ._process import ProcessState
@@ -37,6 +38,9 @@ if TYPE_CHECKING:
 _WRITE_TIMEOUT_MAX = 240
 # The part of its timeout for which a write waits for its turn. A later start would risk an unknown outcome.
 _QUEUED_SHARE = 0.8
+# The part of an attempt's time limit that a leader gets. By default, it is about as long as an election, for which a
+# forwarded call would wait too.
+_LEADER_SHARE = 0.2
 _SEQUENCE = "Idempotency-Sequence"
 _SEQUENCE_MAX = 1_000_000
 
@@ -91,7 +95,8 @@ class Transport:
         if runtimes := self.process.runtimes.copy():
             for runtime in runtimes.values():
                 runtime.pool.close()
-            self.runtime.cancel_discovery()
+            for cancel in self.runtime.discoveries.copy().values():
+                cancel()
             await self.runtime.wait_for_protected()
 
     def raise_if_closed(self) -> None:
@@ -152,8 +157,9 @@ class Transport:
         process, deadline = self.process, _clock.after(call.wait + timeout)
         attempts = Attempts()
         takeovers = self.takeovers if call.takeovers is None else call.takeovers
+        was_sent = False
         while True:
-            endpoint = token = None
+            endpoint = leader = token = None
             try:
                 if self.settings.signs_in and call.path != "tokens":
                     token = self._current_token or await self._sign_in(call, deadline)
@@ -165,13 +171,23 @@ class Transport:
                     if call.takeovers is not None or (attempts.may_have_applied and call.is_write):
                         raise successor_error()
                     takeovers = self.takeovers
-                endpoint = call.endpoint or process.endpoint
+                endpoint, limit = call.endpoint or process.endpoint, deadline
+                if not was_sent and (known := process.leaders.route(call, self.keyspace)) and known is not endpoint:
+                    endpoint = leader = known
+                    limit = _clock.after(min(self.settings.attempt_timeout, _clock.until(deadline)) * _LEADER_SHARE)
+                was_sent = True
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
                     span.set_attributes(address)
                     span.add_event("attempt", address | {"kvstore.attempt": attempts.failures + 1})
-                return await self._attempt(call, body, token, endpoint, attempts.patience, deadline)
+                return await self._attempt(call, body, token, endpoint, attempts.patience, limit)
             except KvError as error:
+                if leader and not is_verdict(error):
+                    process.avoid_leader(leader, error)
+                    # Unless it is throttled, the call starts again at once, and a write keeps its slot.
+                    if error.code != "RESOURCE_EXHAUSTED":
+                        attempts.may_have_applied = error.outcome_unknown
+                        continue
                 attempts.record(call, error, token)
                 self._prepare_retry(call, error, token, attempts)
                 if attempts.is_first_refused_token(error, token):
@@ -227,6 +243,8 @@ class Transport:
             await response.read_head(deadline)
             self._has_connected = True
             self._discovery.observe(self.process, call, response)
+            if (hint := response.headers.get(b"kvstore-leader")) and not self.is_closed:
+                self._discovery.learn_leader(self.process, hint)
             # A missing key has the status 404.
             if (response.status < 300 or response.status == 404) and call.path != "tokens" and not self.is_closed:
                 self._discovery.refresh_if_due(self.process, endpoint)

@@ -19,6 +19,7 @@ internal static class KeyEndpoints
             MaxStalenessMs = target.ReadMaxStaleness(), Revision = target.Number("revision") ?? 0,
         };
         var response = await call.CallAsync<GetRequest, GetResponse>(request).ConfigureAwait(false);
+        call.NameLeaderOf(request.Key);
         if (response.Kv is not { } entry)
         {
             // A missing key is a common result, so it is reported without the cost of an exception.
@@ -63,6 +64,7 @@ internal static class KeyEndpoints
             put.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
             var response =
                 await call.CallAsync<PutRequest, PutResponse>(put).ConfigureAwait(false);
+            call.NameLeaderOf(put.Key);
             SetTag(call, response.Revision);
         }
         call.SendNoContent();
@@ -121,6 +123,7 @@ internal static class KeyEndpoints
         if (IsConditional(call)) request.Failure.Add(ReadTag(call));
         request.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
         var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
+        call.NameLeaderOf(key);
         if (response.Succeeded) return response;
         if (response.Results[0].Get.Kvs is [var current]) SetTag(call, current.ModRevision);
         throw PreconditionFailed();

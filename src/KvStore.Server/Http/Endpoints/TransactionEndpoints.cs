@@ -1,5 +1,6 @@
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Keys;
 
 namespace KvStore.Server.Http.Endpoints;
 
@@ -23,6 +24,7 @@ internal static class TransactionEndpoints
         // A read is safe to repeat, and its results would fill the space for idempotency keys.
         if (parser.HasWrites) request.WriteId = await parser.BeginWriteAsync().ConfigureAwait(false);
         var response = await SendAsync(call, request).ConfigureAwait(false);
+        call.NameLeaderOf(TransactionKey.Of(request));
         await call.SendJsonAsync(json => parser.WriteResults(json, request, response)).ConfigureAwait(false);
     }
 
