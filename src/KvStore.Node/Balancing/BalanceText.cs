@@ -29,4 +29,9 @@ internal static class BalanceText
         string.Create(CultureInfo.InvariantCulture,
         $"group {group.Id} serves {group.Load:0} operations per second at only {group.Utilization:0%} utilization, "
         + $"and a split pays from {policy.UtilizationHigh:0%}");
+
+    public static string ImmovableLoadOf(GroupLoadSnapshot group) =>
+        string.Create(CultureInfo.InvariantCulture,
+        $"group {group.Id} serves {group.Load:0} operations per second at {group.Utilization:0%} utilization, ")
+        + "but a split would use the same CPUs, because every node holds every group; add nodes for more capacity";
 }

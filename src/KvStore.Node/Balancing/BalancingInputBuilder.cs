@@ -32,6 +32,8 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
         public long? Bytes { get; set; }
         public double Load { get; set; }
         public double Utilization { get; set; }
+        public bool IsApplyBound { get; set; }
+        public bool IsMostlyRead { get; set; }
         public NodeId Leader { get; set; }
         public MonotonicTime? UnevenSince { get; set; }
         public TimeSpan BusyFor { get; set; }
@@ -77,8 +79,8 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
         var total = groups.Sum(group => _groups[group.Id].Bytes ?? 0);
         var loadLimit =
             Math.Max(policy.LoadMin, BalancingPolicy.LoadHigh * groups.Average(group => _groups[group.Id].Load));
-        var tolerated = total < policy.ClusterBytesMin ? long.MaxValue
-            : BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes : 0;
+        var isFullyReplicated = BalancingPolicy.IsFullyReplicated(groups);
+        var tolerated = total < policy.ClusterBytesMin ? long.MaxValue : isFullyReplicated ? policy.MoveBytes : 0;
         var isTooSmall = false;
         return new ClusterSurvey(map, [.. groups.Select(SurveyOf)], history, now)
         {
@@ -92,14 +94,19 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
             var isUneven = bytes > (1 + tolerance) * share || bytes < BalancingPolicy.SizeLow * share;
             if (isUneven && Math.Abs(bytes - share) <= tolerated) (isUneven, isTooSmall) = (false, true);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
+            // If every node holds every group, each node processes every write, whichever group takes it. A move can
+            // only use another apply thread, or give reads to another machine. Without a utilization threshold, the
+            // operator has asked to act on the rates alone.
+            var isImmovable = isFullyReplicated && policy.UtilizationHigh > 0 && !trend.IsApplyBound
+                && !(trend.IsMostlyRead && CanLeadOnSeveralMachines(map, group));
             // A group is not the cause of its leader's utilization if that node also leads a much busier group.
-            var isBusy = trend.Load > loadLimit && trend.Utilization >= policy.UtilizationHigh
+            var isBusy = trend.Load > loadLimit && trend.Utilization >= policy.UtilizationHigh && !isImmovable
                 && ledLoads[trend.Leader].All(load => load <= 2 * trend.Load);
             if (trend.Obstacle is null) trend.BusyFor = Accumulate(trend.BusyFor, elapsed, isBusy, policy.LoadDelay);
             var (aborts, until, cause) = history.BackoffOf(group.Id, policy.Backoff);
             return new GroupLoadSnapshot(group.Id, bytes, share, trend.Load)
             {
-                Utilization = trend.Utilization,
+                Utilization = trend.Utilization, IsLoadImmovable = isImmovable,
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
                 BusyFor = isBusy ? trend.BusyFor : null, Tolerance = tolerance, IsBackingOff = now < until,
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
@@ -113,6 +120,11 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
             };
         }
     }
+
+    /// <summary>Whether the voters in the group's most preferred regions run on more than one machine.</summary>
+    private static bool CanLeadOnSeveralMachines(ClusterMap map, GroupDescriptor group) =>
+        group.Voters.Select(voter => map.Find(voter.Node)!).GroupBy(node => group.Placement.RankOf(node.Region))
+            .MinBy(rank => rank.Key) is { } preferred && !preferred.All(preferred.First().SharesMachineWith);
 
     /// <summary>
     /// Adds the time in which a condition holds, and subtracts twice the time in which it does not. A short dip then
@@ -196,6 +208,8 @@ internal sealed class BalancingInputBuilder(BalancingPolicy policy)
             var load = known.Sum(report => report.OperationsPerSecond ?? 0);
             trend.Load = isMeasured ? load : Math.Max(load, trend.Load);
             (trend.Utilization, trend.Leader) = known is [var any, ..] ? (any.Utilization, any.Leader) : default;
+            trend.IsApplyBound = known.Exists(report => report.IsApplyBound);
+            trend.IsMostlyRead = 2 * known.Sum(report => report.ReadsPerSecond) >= load;
         }
         trend.Ranges = !isComplete ? [] :
         [

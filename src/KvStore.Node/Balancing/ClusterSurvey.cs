@@ -31,14 +31,6 @@ internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupLoadSnap
     /// <summary>The keyspaces of this pool whose splits do not pay.</summary>
     public IReadOnlyList<CostlySplit> CostlySplits { get; init; } = [];
 
-    /// <summary>
-    /// The extra load, in operations, that a transaction across groups puts on each of them. It is waived in a pool
-    /// with four nodes per replica, which gains more by spreading a keyspace than two-phase commits can cost.
-    /// </summary>
-    public double CrossingCharge { get; } =
-        Groups.SelectMany(group => Map.Find(group.Id)!.Replicas).DistinctBy(replica => replica.Node).Count()
-        >= 4 * Map.Find(Groups[0].Id)!.Replicas.Count ? 0 : 2;
-
     public double MeanBytes { get; } = Groups.Average(group => group.Bytes);
 
     public double MeanLoad { get; } = Groups.Average(group => group.Load);

@@ -54,7 +54,7 @@ internal sealed record CostlySplit(KeyspaceDescriptor Keyspace, GroupLoadSnapsho
         // Two parts of a transaction become one operation.
         var joined = home.Load + strays.Sum(range => range.Load) - parts / 2;
         var busiest = groups.Max(group =>
-            group.Load + pool.CrossingCharge * group.Ranges.Sum(range => range.Report.PartsPerSecond));
+            group.Load + LoadMoves.CrossingCharge * group.Ranges.Sum(range => range.Report.PartsPerSecond));
         return utilization < Headroom * policy.UtilizationHigh || joined < Headroom * busiest
             ? new CostlySplit(pool.Map.Find(ranges[0].Descriptor.Keyspace)!, home, strays) : null;
     }

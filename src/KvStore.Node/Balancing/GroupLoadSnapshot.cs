@@ -14,6 +14,9 @@ internal sealed record GroupLoadSnapshot(GroupId Id, long Bytes, long Share, dou
     /// <summary>The utilization of the leader's CPUs or of the group's apply thread, whichever is higher.</summary>
     public double Utilization { get; init; }
 
+    /// <summary>Whether any other group would serve the load with the same CPUs, so that no move can help.</summary>
+    public bool IsLoadImmovable { get; init; }
+
     /// <summary>The ranges that can move.</summary>
     public IReadOnlyList<RangeLoadSnapshot> Ranges { get; init; } = [];
 

@@ -6,6 +6,9 @@ namespace KvStore.Node.Balancing;
 /// </summary>
 internal static class LoadMoves
 {
+    /// <summary>The extra load, in operations, that a transaction across groups puts on each of them.</summary>
+    public const double CrossingCharge = 2;
+
     /// <summary>
     /// The minimum fraction of a group's load that a split moves. Less would be within the sampling error.
     /// </summary>
@@ -49,7 +52,7 @@ internal static class LoadMoves
     {
         var gap = group.Load - pool.Groups.Min(other => other.Load);
         return PartsOf(group).Any(part => Pays(part, group, gap, charge: 0))
-            && !PartsOf(group).Any(part => Pays(part, group, gap, pool.CrossingCharge));
+            && !PartsOf(group).Any(part => Pays(part, group, gap, CrossingCharge));
     }
 
     private static IEnumerable<RangePart> PartsOf(GroupLoadSnapshot group) =>
@@ -73,7 +76,7 @@ internal static class LoadMoves
             || TryAny(PartsOf(source));
 
         bool TryAny(IEnumerable<RangePart> parts) => draft.TryMove(BalanceGoal.Load, parts, target,
-            part => !Pays(part, source, gap, survey.CrossingCharge) ? null
+            part => !Pays(part, source, gap, CrossingCharge) ? null
                 : BalancePlanBuilder.Miss(part.Load, wanted) + (part.IsSplit ? SplitCost : 0)
                     + CrossingCost * part.Crossing / source.Load + Math.Log(1 + part.Bytes / bytesMax),
             BalanceText.LoadOf(source, survey));

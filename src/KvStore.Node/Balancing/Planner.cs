@@ -84,6 +84,7 @@ internal static class Planner
                 : $"{split.Reason}; it is undone in {BalanceText.Time(policy.ReturnDelay - split.Age)} if this lasts";
         var heaviest = survey.Pools.SelectMany(pool => pool.Groups.Where(group => group.Load > pool.LoadLimit))
             .MaxBy(group => group.Load);
-        return heaviest?.Utilization < policy.UtilizationHigh ? BalanceText.SpareCapacityOf(heaviest, policy) : null;
+        return heaviest?.Utilization < policy.UtilizationHigh ? BalanceText.SpareCapacityOf(heaviest, policy)
+            : heaviest is { IsLoadImmovable: true } ? BalanceText.ImmovableLoadOf(heaviest) : null;
     }
 }

@@ -47,6 +47,11 @@ internal sealed class RangeLoadTracker
 
         public double PartsPerSecond;
 
+        /// <summary>The operations since the last update that were writes within this group.</summary>
+        public long Writes;
+
+        public double ReadsPerSecond;
+
         /// <summary>The sampled request keys, or null while the range has little load.</summary>
         public volatile RequestSamples? Requests;
 
@@ -77,6 +82,7 @@ internal sealed class RangeLoadTracker
 
     public void CountWrites(in ValidatedCommands commands, GroupStateMachine machine)
     {
+        if (_ranges.TryGetValue(commands.Route.Range, out var load)) Interlocked.Add(ref load.Writes, commands.Count);
         var selection = Count(commands.Route.Range, commands.Count);
         if (selection.IsEmpty || machine.Owned.Find(commands.Route.Range) is not { } range) return;
         var index = 0;
@@ -119,6 +125,10 @@ internal sealed class RangeLoadTracker
     public double PartRateOf(RangeId range) =>
         _ranges.TryGetValue(range, out var load) ? Volatile.Read(ref load.PartsPerSecond) : 0;
 
+    /// <summary>Returns the operations per second that are reads.</summary>
+    public double ReadRateOf(RangeId range) =>
+        _ranges.TryGetValue(range, out var load) ? Volatile.Read(ref load.ReadsPerSecond) : 0;
+
     /// <summary>Returns the operations per second, or null if the range has not been observed long enough.</summary>
     public double? RateOf(RangeId range) =>
         _ranges.TryGetValue(range, out var load) && Volatile.Read(ref load.PerSecond) is >= 0 and var rate
@@ -152,6 +162,8 @@ internal sealed class RangeLoadTracker
             Volatile.Write(ref load.PerSecond, weight * load.PerSecond + (1 - weight) * rate);
             var parts = Interlocked.Exchange(ref load.Parts, 0) / elapsed.TotalSeconds;
             Volatile.Write(ref load.PartsPerSecond, weight * load.PartsPerSecond + (1 - weight) * parts);
+            var reads = Math.Max(0, rate - parts - Interlocked.Exchange(ref load.Writes, 0) / elapsed.TotalSeconds);
+            Volatile.Write(ref load.ReadsPerSecond, weight * load.ReadsPerSecond + (1 - weight) * reads);
             if (load.PerSecond >= SampledRateMin) load.Requests ??= new RequestSamples();
             else if (load.PerSecond < SampledRateMin / 2) load.Requests = null;
             if (owned.Find(range) is null) _ranges.TryRemove(range, out _);

@@ -17,6 +17,9 @@ internal sealed class ReplicaUtilization
 
     public double Highest => Math.Max(_cpu, _apply);
 
+    /// <summary>Whether the apply thread is busier than the CPUs.</summary>
+    public bool IsApplyBound => _apply > _cpu;
+
     /// <param name="now">The current time, which must be later than that of the last sample.</param>
     /// <param name="cpu">The total CPU time of the process, divided by its number of cores.</param>
     /// <param name="nodesOnMachine">The nodes among which those cores are divided.</param>

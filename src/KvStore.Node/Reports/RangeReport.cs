@@ -18,6 +18,12 @@ public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSec
     /// <summary>The utilization of the leader's CPUs or of the group's apply thread, whichever is higher.</summary>
     internal double Utilization { get; init; }
 
+    /// <summary>Whether <see cref="Utilization"/> is that of the apply thread.</summary>
+    internal bool IsApplyBound { get; init; }
+
+    /// <summary>The operations per second that are reads.</summary>
+    internal double ReadsPerSecond { get; init; }
+
     /// <summary>The operations per second that are parts of transactions across groups.</summary>
     internal double PartsPerSecond { get; init; }
 

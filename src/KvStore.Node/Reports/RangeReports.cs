@@ -85,7 +85,7 @@ public sealed class RangeReports
         var group = new GroupStatistics
         {
             LeaderNode = role.Leader.Value, FromLeader = role.IsLeader,
-            Utilization = (float)replica.Utilization.Highest,
+            Utilization = (float)replica.Utilization.Highest, ApplyBound = replica.Utilization.IsApplyBound,
         };
         var profiles = role.IsLeader && machine is not null && _view().Map is { } map
             ? _profiles.GetOrAdd(replica.Group, static _ => new()).Of(machine.Owned, map, replica.Load) : [];
@@ -101,6 +101,7 @@ public sealed class RangeReports
                 Revision = owned.Store.Revision.Value, HasHistory = owned.Store.CompactRevision < owned.Store.Revision,
                 Sampling = !profiles.TryGetValue(id, out var profile) || replica.Load.IsSampling(id),
                 PartsPerSecond = (float)replica.Load.PartRateOf(id),
+                ReadsPerSecond = (float)replica.Load.ReadRateOf(id),
                 BlockingBackup =
                     owned.Held.Holds.FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)?.Name ?? "",
             };

@@ -34,6 +34,7 @@ internal static class RangeStatisticsCodec
             IsFromLeader = group.FromLeader, Revision = range.Revision, HasHistory = range.HasHistory,
             IsSampling = range.Sampling, BlockingBackup = range.BlockingBackup is "" ? null : range.BlockingBackup,
             Utilization = group.Utilization, PartsPerSecond = range.PartsPerSecond,
+            IsApplyBound = group.ApplyBound, ReadsPerSecond = range.ReadsPerSecond,
             Profile = new RangeDistribution(
                 [.. range.Cuts.Select(ToCut)],
                 [.. range.LargePrefixes.Select(unit => (unit.Prefix.Memory, (double)unit.Fraction))])

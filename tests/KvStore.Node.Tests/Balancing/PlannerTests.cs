@@ -97,6 +97,23 @@ public sealed class PlannerTests
         Assert.InRange(GroupsUsed(cluster), 2, 4);
     }
 
+    [Theory]
+    [InlineData(3, false, 0, false)] // Every node would still process every write.
+    [InlineData(3, true, 0, true)]
+    [InlineData(12, false, 0, true)]
+    [InlineData(12, false, 1, false)] // Every write would need two-phase commit, as with an index.
+    public void Saturating_writes_split_only_where_that_pays(int nodes, bool isApplyBound, double crossing, bool splits)
+    {
+        var cluster = Filled(1, new BalancingPolicy());
+        (cluster.IsApplyBound, cluster.CrossingFraction) = (isApplyBound, crossing);
+        cluster.GrowTo(nodes);
+        cluster.Data.SetLoad(_ => 10);
+
+        cluster.RunFor(TimeSpan.FromMinutes(5));
+
+        Assert.Equal(splits, cluster.Ended.Count > 0);
+    }
+
     [Fact]
     public void A_whole_range_moves_before_any_is_split()
     {

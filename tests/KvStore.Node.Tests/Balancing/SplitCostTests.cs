@@ -9,7 +9,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.Balancing;
 
-/// <summary>Whole nodes in virtual time, which report saturated CPUs.</summary>
+/// <summary>Whole nodes in virtual time, which report saturated apply threads.</summary>
 public sealed class SplitCostTests : IDisposable
 {
     private const int WritesPerStep = 25;
@@ -91,7 +91,9 @@ public sealed class SplitCostTests : IDisposable
         for (var end = World.Clock.Now + MovingCluster.Enough; !isDone(); World.RunFor(Step))
         {
             Assert.True(World.Clock.Now < end, Latest?.Plan.Summary);
-            foreach (var node in World.Nodes) node.CpuTimePerCore += Step;
+            foreach (var node in World.Nodes)
+                foreach (var worker in node.Node.LedReplicas.Select(replica => replica.ApplyWorker).Distinct())
+                    worker.Busy.Add(Step);
             for (var i = 0; i < WritesPerStep; i++)
             {
                 var key = $"a{_random.Next(1000):000}";

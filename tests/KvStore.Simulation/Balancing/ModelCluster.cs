@@ -86,6 +86,12 @@ internal sealed class ModelCluster
     /// <summary>The operations per second that saturate a group.</summary>
     public double GroupCapacity { get; set; } = 1000;
 
+    /// <summary>Whether a group's capacity is that of its apply thread, and not that of its leader's CPUs.</summary>
+    public bool IsApplyBound { get; set; } = true;
+
+    /// <summary>The fraction of the operations that would cross any split.</summary>
+    public double CrossingFraction { get; set; }
+
     /// <summary>The fraction of the operations that are reported as parts of transactions across groups.</summary>
     public double PartFraction { get; set; }
 
@@ -264,9 +270,12 @@ internal sealed class ModelCluster
         if (range.Keyspace != Keyspace.Id) return new RangeReport(0, 0, 0, default, null) { IsFromLeader = true };
         var isNew = _arrivals.TryGetValue(range.Id, out var arrived) && Now - arrived < MeasuringTime;
         var load = Data.LoadOf(range) * (1 + LoadNoise * (2 * _random.NextDouble() - 1));
+        var profile = Data.ProfileOf(range, Keyspace.Sharding);
+        if (CrossingFraction > 0)
+            profile = profile with { Cuts = [.. profile.Cuts.Select(cut => cut with { Crossing = CrossingFraction })] };
         return new RangeReport(0, Data.BytesOf(range), isNew ? null : load, default, null)
         {
-            IsFromLeader = true, HasHistory = HasHistory, Profile = Data.ProfileOf(range, Keyspace.Sharding),
+            IsFromLeader = true, HasHistory = HasHistory, Profile = profile, IsApplyBound = IsApplyBound,
             PartsPerSecond = PartFraction * load,
         };
     }

@@ -1,0 +1,38 @@
+using KvStore.Node.Balancing;
+using KvStore.Raft;
+
+namespace KvStore.Node.Tests.Balancing;
+
+/// <summary>Three nodes in virtual time, which hold every group and report saturated CPUs.</summary>
+public sealed class SaturatedCpuTests
+{
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(200);
+
+    [Theory, InlineData(false, false, false), InlineData(true, true, false), InlineData(true, false, true)]
+    public void Only_reads_that_another_machine_can_serve_cause_a_split(bool reads, bool isOneMachine, bool splits)
+    {
+        using var world = VirtualCluster.Started(1, configure: options =>
+            (isOneMachine ? VirtualCluster.OnOneMachine(options) : options) with
+            {
+                DataGroups = 4, BalanceNewCluster = true,
+                BalancingPolicy = new() { LoadMin = 64, LoadDelay = TimeSpan.FromSeconds(2) },
+            });
+        var random = new Random(1);
+
+        for (var i = 0; i < 100 && world.Map.HandOffs.Count + world.Map.EndedHandOffs.Count == 0; i++)
+        {
+            foreach (var node in world.Nodes) node.CpuTimePerCore += Step;
+            var (range, keys) = (world.RangeOf("a"), Enumerable.Range(0, 25).Select(_ => $"a{random.Next(1000):000}"));
+            var leader = world.WaitForLeaderOf(range.Group);
+            if (reads) Assert.All(keys, key => Assert.Null(world.Get(key)));
+            else _ = world.Propose(leader, range, [.. keys.Select(key => TestBatch.Put(key, "1"))]);
+            world.RunFor(Step);
+        }
+
+        Assert.Equal(splits, world.Map.HandOffs.Count + world.Map.EndedHandOffs.Count > 0);
+        if (splits) return;
+        var plan = world.WaitForLeaderOf(GroupId.Meta).Node.Balancer.Latest!.Plan;
+        Assert.Equal(BalanceState.Balanced, plan.State);
+        Assert.Contains("a split would use the same CPUs", plan.Summary, StringComparison.Ordinal);
+    }
+}
