@@ -28,7 +28,7 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
             WalChain chain = WalChain.Build(_scans, votes.SequenceSeen, options.Directory);
             if (chain.TornTail() is { } torn)
                 output.WriteLine($"torn tail at offset {torn.Offset} of {torn.File}: the next start cuts it");
-            ListGroups(chain, votes);
+            ListGroups(chain, votes, buffer);
             output.WriteLine($"sound up to batch {chain.LastSequence}");
             return InspectOptions.ExitSound;
         }
@@ -109,10 +109,14 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
         }
     }
 
-    private void ListGroups(WalChain chain, VoteFile votes)
+    private void ListGroups(WalChain chain, VoteFile votes, ReadBuffer buffer)
     {
         WalReplay replay = new(options.Directory);
-        foreach (SegmentScan scan in chain.Live) replay.Apply(scan, _files[scan.Number]);
+        foreach (SegmentScan scan in chain.Live)
+        {
+            Span<byte> content = buffer.Take(scan.End);
+            replay.Apply(scan, content[.._files[scan.Number].ReadAt(content, 0)]);
+        }
         replay.CheckComplete();
         foreach (GroupId group in replay.Groups.Keys.Union(votes.States.Select(state => state.Group)).Order())
         {

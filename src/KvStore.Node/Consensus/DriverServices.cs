@@ -23,6 +23,9 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// </summary>
     public required Func<GroupId, LogIndex> IndexToForget { get; init; }
 
+    /// <inheritdoc cref="Storage.Wal.QuietGroups.IndexToRelease"/>
+    public required Func<GroupId, LogIndex> IndexToRelease { get; init; }
+
     /// <summary>The newest applied cluster map; null before there is one.</summary>
     public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
 

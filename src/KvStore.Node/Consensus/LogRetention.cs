@@ -4,7 +4,8 @@ namespace KvStore.Node.Consensus;
 
 /// <summary>
 /// Decides how much log is retained before the newest checkpoint: the entries that slow followers need, up to a limit
-/// in bytes, and at least the entries since the previous checkpoint, so that a short outage needs no snapshot.
+/// in bytes, and at least the entries since the previous checkpoint, so that a short outage needs no snapshot. A
+/// quiet group releases its entries earlier (<see cref="Storage.Wal.QuietGroups"/>).
 /// </summary>
 internal sealed class LogRetention(NodeOptions options, NodeBudgets budgets, LogIndex start)
 {
@@ -49,10 +50,13 @@ internal sealed class LogRetention(NodeOptions options, NodeBudgets budgets, Log
     /// follower still needs them.</param>
     /// <param name="returning">The index that followers catching up from a snapshot have reached or will reach, or null
     /// if there are no such followers. More log is retained for them than for others.</param>
-    public LogIndex Checkpointed(LogIndex index, LogIndex? slowest, LogIndex toForget, LogIndex? returning = null)
+    /// <param name="toRelease">The index up to which entries are retained only for a follower that lacks them.</param>
+    public LogIndex Checkpointed(LogIndex index, LogIndex? slowest, LogIndex toForget, LogIndex? returning = null,
+        LogIndex toRelease = default)
     {
         var most = LogIndex.Min(index, LogIndex.Max(returning ?? index, toForget));
-        var until = LogIndex.Min(LogIndex.Max(LogIndex.Min(_previousCheckpoint, slowest ?? index), toForget), most);
+        var unneeded = LogIndex.Min(LogIndex.Max(_previousCheckpoint, toRelease), slowest ?? index);
+        var until = LogIndex.Min(LogIndex.Max(unneeded, toForget), most);
         _previousCheckpoint = index;
         while (_marks.TryPeek(out var mark) && mark.Index <= most
             && (mark.Index <= until || _bytes - mark.Bytes >= options.FollowerLagBytesMax))

@@ -69,11 +69,13 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
     /// <inheritdoc cref="ReplicaDriver.Checkpointed"/>
     public void Truncate(LogIndex index, LogIndex? slowest, LogIndex? retentionFloor, LoopIteration iteration)
     {
-        var toForget = services.IndexToForget(Replica.Group);
-        var until = _tail.Checkpointed(index, slowest, toForget, retentionFloor);
+        var (toForget, toRelease) = (services.IndexToForget(Replica.Group), services.IndexToRelease(Replica.Group));
+        // The log before a checkpoint serves only other replicas.
+        var isAlone = raft.Configuration.Members().Count() == 1;
+        var until = _tail.Checkpointed(index, slowest, toForget, retentionFloor, isAlone ? index : toRelease);
         // If the WAL must shrink, write the compaction record even if the Raft core has nothing to discard. The WAL may
         // still contain entries from before the start of the core's log (see Recovery.Start).
-        var least = toForget == LogIndex.None ? raft.FirstIndex : raft.FirstIndex.Previous;
+        var least = LogIndex.Max(toForget, toRelease) == LogIndex.None ? raft.FirstIndex : raft.FirstIndex.Previous;
         if (until > index || until < least || until == LogIndex.None) return;
         iteration.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));
         raft.Compact(until);

@@ -153,6 +153,9 @@ internal sealed class WalWriter : NodeWorker
         _measures?.SlowSyncs.End(_time.Now);
         _disk = LevelOf(_wal);
         KeepToTarget(now);
+        // A stopped replica cannot checkpoint. It keeps its entries until the WAL nears its target.
+        while (_wal.QuietGroups.TryTakeDue(out var quiet))
+            if (_view().Find(quiet) is { StoppedReason: null }) _tryCheckpoint(quiet);
         if ((!_wal.HasRoom || _wal.IsAtTarget) && (again is null || again > CheckInterval)) again = CheckInterval;
         return again is { } wait ? now + wait : null;
     }

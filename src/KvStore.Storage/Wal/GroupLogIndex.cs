@@ -24,6 +24,8 @@ internal sealed class GroupLogIndex(GroupId group)
     public LogIndex LastIndex => _count == 0 ? CompactedIndex : new LogIndex(_first + (ulong)_count - 1);
     /// <summary>The segment of the first live entry. This group needs no older segment.</summary>
     public uint FirstSegment => _locations[_head].Segment;
+    /// <summary>The size of the entries appended in the current period of <see cref="QuietGroups"/>.</summary>
+    public long PeriodBytes { get; set; }
 
     public EntryLocation this[LogIndex index]
     {
@@ -65,6 +67,7 @@ internal sealed class GroupLogIndex(GroupId group)
         Invariant.That(_count == 0 || _locations[_head + _count - 1].Segment <= location.Segment);
         _locations[_head + _count] = location;
         _count++;
+        PeriodBytes += location.Bytes;
     }
 
     public void Compact(LogIndex index, Term term)

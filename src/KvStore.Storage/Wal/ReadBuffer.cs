@@ -11,6 +11,9 @@ internal sealed unsafe class ReadBuffer : IDisposable
     private byte* _bytes;
     private long _capacity;
 
+    /// <summary>The whole buffer, which begins with the span that <see cref="Take"/> has returned last.</summary>
+    public ReadOnlySpan<byte> Content => new(_bytes, (int)_capacity);
+
     /// <summary>Returns a span of this length. Spans from earlier calls become invalid.</summary>
     public Span<byte> Take(long length)
     {

@@ -34,7 +34,15 @@ internal sealed class SegmentScan
     public ulong EvidenceSequence { get; private set; }
     public long EvidenceOffset { get; private set; }
 
-    /// <summary>Reads the whole file.</summary>
+    /// <summary>Returns the segment id in the file's first header, or 0 if that header is invalid.</summary>
+    public static ulong PeekSegment(IFile file, ulong walId)
+    {
+        Span<byte> block = stackalloc byte[WalFormat.BlockBytes];
+        return BatchHeader.TryRead(block[..file.ReadAt(block, 0)], WalFormat.SeedOf(walId), out BatchHeader header)
+            ? header.Segment : 0;
+    }
+
+    /// <summary>Reads the whole file, and leaves its content in the buffer.</summary>
     public static SegmentScan Read(IFile file, int number, ulong walId, ReadBuffer buffer)
     {
         SegmentScan scan = new(number, file.Path, file.Length);

@@ -27,6 +27,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     /// The segments below this id should be freed for reuse, so that the log does not grow into the disk reserve.
     /// </summary>
     private uint _reuseBelow;
+    /// <summary>The segments started in this round, and the fewest free files that any of them has left.</summary>
+    private (int Segments, int FreeMin) _round = (0, int.MaxValue);
 
     public SegmentFile Current => _live[^1];
     private SegmentFile Oldest => _live[0];
@@ -81,15 +83,27 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
         else Delete(file);
     }
 
-    /// <summary>
-    /// Deletes all free files but one, because disk space is low. Returns false if there was nothing to delete.
-    /// </summary>
-    public bool GiveBack()
+    /// <summary>Deletes all free files but one. Returns false if there was nothing to delete.</summary>
+    public bool GiveBack() => DeleteFree(_free.Count - 1);
+
+    private bool DeleteFree(int count)
     {
-        if (_free.Count <= 1) return false;
-        for (int i = 1; i < _free.Count; i++) Delete(_free[i]);
-        _free.RemoveRange(1, _free.Count - 1);
+        if (count <= 0) return false;
+        for (int i = _free.Count - count; i < _free.Count; i++) Delete(_free[i]);
+        _free.RemoveRange(_free.Count - count, count);
         return true;
+    }
+
+    /// <summary>
+    /// Deletes the free files that were not needed for a whole round, except one, because a restart reads every file. A
+    /// round has as many segments as there are files, so it includes the largest size between two truncations.
+    /// </summary>
+    private void DeleteSurplus()
+    {
+        _round = (_round.Segments + 1, Math.Min(_round.FreeMin, _free.Count - 1));
+        if (_round.Segments < _live.Count + _free.Count) return;
+        DeleteFree(_round.FreeMin - 1);
+        _round = (0, int.MaxValue);
     }
 
     /// <summary>
@@ -136,6 +150,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     {
         if (_live.Count > 1 && fileSystem.AvailableBytes(options.Directory) < options.ReserveBytes)
             _reuseBelow = Oldest.Segment + 1;
+        DeleteSurplus();
         if (bytesMin <= options.SegmentBytes && _free.Count > 0)
         {
             SegmentFile recycled = _free[0];

@@ -74,9 +74,11 @@ public sealed class Wal : IDisposable
         _encoder = new BatchEncoder(walId);
         _freeSpace = new FreeSpaceMonitor(fileSystem, segments, options, logger);
         Integrity = new WalIntegrity(fileSystem, segments, votes, _gate, _seed);
+        QuietGroups = new QuietGroups(_groups, _gate, options);
     }
 
     public WalIntegrity Integrity { get; }
+    public QuietGroups QuietGroups { get; }
 
     /// <summary>
     /// Opens the WAL in the directory, or creates an empty one. <paramref name="walId"/> is a random number that
@@ -341,6 +343,8 @@ public sealed class Wal : IDisposable
             lock (_gate) _floor = FloorOf();
             _isSealed = chain.Newest.Batches.Count == 1 || chain.Newest.Batches[^1].Header.IsSeal;
             Seal();
+            // Spare the next start from reading the free files. The floor that frees them is durable only now.
+            DeleteSpareSegments();
         }
         _freeSpace.Check();
     }
@@ -436,6 +440,7 @@ public sealed class Wal : IDisposable
         lock (_gate)
         {
             _segments.AddLive(file);
+            QuietGroups.SegmentStarted(file.Segment);
             _floor = FloorOf();
         }
         WriteAndSync(file, head.Finish(file.Segment, _sequence + 1, _floor, 0), 0);

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Recovers a WAL. It reads every file, determines the live segments and rebuilds the index. It fails on any sign of
-/// lost data.
+/// Recovers a WAL. It reads every file once, determines the live segments and rebuilds the index. It fails on any sign
+/// of lost data.
 /// </summary>
 internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger)
 {
@@ -25,9 +25,11 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
         // Sync the directory, because an earlier process may have created files without doing so. Otherwise a power
         // failure could lose those files together with the data that this process writes to them.
         fileSystem.SyncDirectory(options.Directory);
-        ReadSegments();
+        List<SegmentScan> replayed = ReadSegments();
+        _scans.Sort(static (a, b) => a.Number.CompareTo(b.Number));
         _votes = OpenVotes();
         Chain = WalChain.Build(_scans, _votes.SequenceSeen, options.Directory);
+        Invariant.That(Chain.Live.SequenceEqual(replayed), "recovery has replayed exactly the live segments");
         if (Chain.TornTail() is { } torn)
             WalLogMessages.TornTail(logger, torn.File, torn.Offset, Chain.LastSequence + 1);
         foreach (SegmentScan scan in Chain.Live) TakeLive(scan);
@@ -44,15 +46,46 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
         foreach (SegmentFile file in _files) file.Dispose();
     }
 
-    private void ReadSegments()
+    /// <summary>
+    /// Scans all files, and replays each live segment while it is in memory. The newest segment names the oldest live
+    /// one, so it is read first and waits in a second buffer. The caller verifies the chain afterwards.
+    /// </summary>
+    /// <returns>The segments that were replayed, in order.</returns>
+    private List<SegmentScan> ReadSegments()
     {
-        using ReadBuffer buffer = new();
+        OpenFiles();
+        List<SegmentFile> unread = [.. _files.OrderBy(file => SegmentScan.PeekSegment(file.File, walId))];
+        using ReadBuffer newestBuffer = new(), buffer = new();
+        SegmentScan? newest = null;
+        for (; newest is null && unread.Count > 0; unread.RemoveAt(unread.Count - 1))
+            if (Scan(unread[^1], newestBuffer) is { Batches.Count: > 0 } intact) newest = intact;
+        if (newest is null) return [];
+
+        List<SegmentScan> replayed = [];
+        foreach (SegmentFile file in unread)
+        {
+            SegmentScan scan = Scan(file, buffer);
+            if (scan.Batches.Count == 0 || scan.Segment < newest.Batches[^1].Header.Floor) continue;
+            Replay.Apply(scan, buffer.Content);
+            replayed.Add(scan);
+        }
+        Replay.Apply(newest, newestBuffer.Content);
+        return [.. replayed, newest];
+    }
+
+    private SegmentScan Scan(SegmentFile file, ReadBuffer buffer)
+    {
+        _scans.Add(SegmentScan.Read(file.File, file.Number, walId, buffer));
+        return _scans[^1];
+    }
+
+    private void OpenFiles()
+    {
         foreach (string name in fileSystem.List(options.Directory))
         {
             if (SegmentFile.NumberOf(name) is not { } number) continue;
             IFile file = fileSystem.Open($"{options.Directory}/{name}", FileOpen.OpenExisting);
             _files.Add(new SegmentFile(number, file, file.Length));
-            _scans.Add(SegmentScan.Read(file, number, walId, buffer));
         }
     }
 
@@ -77,7 +110,6 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
         file.Segment = (uint)scan.Segment;
         file.SyncedBytes = scan.End;
         Segments.AddLive(file);
-        Replay.Apply(scan, file.File);
     }
 
     /// <summary>

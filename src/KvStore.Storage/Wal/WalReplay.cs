@@ -1,13 +1,10 @@
 using KvStore.Raft;
-using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Wal;
 
 /// <summary>Rebuilds the index of every group from the live segments, batch by batch.</summary>
 internal sealed class WalReplay(string directory)
 {
-    private byte[] _buffer = new byte[WalFormat.BlockBytes];
-
     public SortedDictionary<GroupId, GroupLogIndex> Groups { get; } = [];
     /// <summary>
     /// For each removed group, the vote generation in its newest Removed record. Vote slots up to that generation are
@@ -16,9 +13,11 @@ internal sealed class WalReplay(string directory)
     public Dictionary<GroupId, ulong> RemovedUpToGeneration { get; } = [];
     public SortedDictionary<GroupId, RecoveredLogSummary> Outlines { get; } = [];
 
-    public void Apply(SegmentScan scan, IFile file)
+    /// <summary>Applies the batches of a scan, given the content of its file.</summary>
+    public void Apply(SegmentScan scan, ReadOnlySpan<byte> content)
     {
-        foreach (BatchDescriptor batch in scan.Batches) Apply(batch, file);
+        foreach (BatchDescriptor batch in scan.Batches)
+            Apply(batch, content.Slice((int)batch.Offset, batch.Header.TotalBytes), scan.Path);
     }
 
     /// <summary>Throws if a group's log has a gap between its compaction point and its first entry.</summary>
@@ -34,32 +33,28 @@ internal sealed class WalReplay(string directory)
         }
     }
 
-    private void Apply(BatchDescriptor batch, IFile file)
+    private void Apply(BatchDescriptor batch, ReadOnlySpan<byte> content, string path)
     {
-        int bytes = batch.Header.TotalBytes;
-        if (_buffer.Length < bytes) _buffer = new byte[bytes];
-        int count = file.ReadAt(_buffer.AsSpan(0, bytes), batch.Offset);
-        Invariant.That(count == bytes);
-        RecordReader records = new(_buffer.AsSpan(0, bytes), batch.Header);
+        RecordReader records = new(content, batch.Header);
         try
         {
-            while (records.Next()) Apply(ref records, batch);
+            while (records.Next()) Apply(in records, batch, content);
         }
         catch (InvalidDataException malformed)
         {
             throw new WalCorruptionException(
-                $"The WAL is corrupted at offset {batch.Offset} of '{file.Path}': {malformed.Message}. The node does "
+                $"The WAL is corrupted at offset {batch.Offset} of '{path}': {malformed.Message}. The node does "
                 + "not start. To repair the node, start it with an empty data directory and run "
-                + $"{WalFormat.RepairCommand}", file.Path, batch.Offset);
+                + $"{WalFormat.RepairCommand}", path, batch.Offset);
         }
     }
 
-    private void Apply(ref RecordReader record, BatchDescriptor batch)
+    private void Apply(in RecordReader record, BatchDescriptor batch, ReadOnlySpan<byte> content)
     {
         switch (record.Kind)
         {
             case WalRecordKind.Entries:
-                ApplyEntries(ref record, batch);
+                ApplyEntries(in record, batch, content);
                 break;
             case WalRecordKind.Compacted:
                 LogOf(record.Group).Compact(record.Index, record.Term);
@@ -75,7 +70,7 @@ internal sealed class WalReplay(string directory)
         }
     }
 
-    private void ApplyEntries(ref RecordReader record, BatchDescriptor batch)
+    private void ApplyEntries(in RecordReader record, BatchDescriptor batch, ReadOnlySpan<byte> content)
     {
         if (record.EntryCount == 0 || record.Index == LogIndex.None)
             throw new InvalidDataException("an entries record is empty or has no index");
@@ -85,12 +80,11 @@ internal sealed class WalReplay(string directory)
         int at = record.EntriesStart;
         for (int i = 0; i < record.EntryCount; i++)
         {
-            int bytes = EntryCodec.Measure(_buffer.AsSpan(at, batch.Header.TotalBytes - at));
+            int bytes = EntryCodec.Measure(content[at..]);
             if (bytes == 0) throw new InvalidDataException("an entry exceeds its batch");
             log.Append(record.Index + (ulong)i,
                 new EntryLocation((uint)batch.Header.Segment, (uint)(batch.Offset + at), bytes));
-            outline.Append(record.Index + (ulong)i, EntryCodec.TermOf(_buffer.AsSpan(at)),
-                EntryCodec.KindOf(_buffer.AsSpan(at)));
+            outline.Append(record.Index + (ulong)i, EntryCodec.TermOf(content[at..]), EntryCodec.KindOf(content[at..]));
             at += bytes;
         }
     }
