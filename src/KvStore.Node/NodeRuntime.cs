@@ -72,7 +72,7 @@ internal sealed class NodeRuntime
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
             IsDiskScarce)
         {
-            Measures = services.Measures,
+            Measures = services.Measures, Pace = new SweepPace(options.Id, () => View, services.WallClock),
         };
         if (options.CompressesLogFiles)
         {
@@ -99,7 +99,7 @@ internal sealed class NodeRuntime
         Admission.CopyLimit.BytesPerSecond = options.CopyBytesPerSecondMax;
         var sender = new SnapshotSender(_background, transport, time, Admission, RoundTrips, random, logger)
         {
-            Memory = Memory,
+            Memory = Memory, Map = () => View.Map,
         };
         var room = new DiskSpaceGuard(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.RetryWaiting);
@@ -202,7 +202,7 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
                 LockWaits = LockWaits, CpuTimePerCore = services.CpuTimePerCore, PromiseLimit = promiseLimit,
-                Health = Health,
+                Health = Health, IndexToRelease = wal.QuietGroups.IndexToRelease,
                 CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
                     new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),
             });

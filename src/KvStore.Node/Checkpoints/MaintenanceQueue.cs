@@ -63,6 +63,8 @@ internal sealed class MaintenanceQueue
 
     public NodeWorkerMetrics? Measures { get; init; }
 
+    public required SweepPace Pace { get; init; }
+
     /// <summary>
     /// Whether log files are being compressed. On a nearly full disk, log compaction waits for that, because its copies
     /// of compressed records take more space than it frees until they are compressed too.
@@ -124,11 +126,13 @@ internal sealed class MaintenanceQueue
         if (_exclusive is var (job, began) && (!_running.Contains(job.Applier) || now >= began + ExclusiveTime))
         {
             _exclusive = null;
-            if (job.Kind != JobKind.SweepStep && now < began + ExclusiveTime) _sweepsFirstUntil = now + (now - began);
+            if (job.Kind == JobKind.SweepStep) Pace.StepEnded(began, now);
+            else if (now < began + ExclusiveTime) _sweepsFirstUntil = now + (now - began);
         }
         if (_exclusive is null) StartNext(now);
-        var overdueAt = _exclusive?.Began + ExclusiveTime;
-        return _waiting.Count > 0 && overdueAt < _nextPoll ? overdueAt : _nextPoll;
+        var again = _exclusive?.Began + ExclusiveTime
+            ?? (_waiting.Exists(next => next.Kind == JobKind.SweepStep) ? now + SweepPace.PollInterval : _nextPoll);
+        return _waiting.Count > 0 && again < _nextPoll ? again : _nextPoll;
     }
 
     private void EnqueueDueCheckpoints(MonotonicTime now)
@@ -136,7 +140,8 @@ internal sealed class MaintenanceQueue
         _nextPoll = now + PollInterval;
         foreach (var applier in _appliers())
             if (applier.Replica.StoppedReason is null
-                && (_refused.Contains(applier) || applier.Store.HasRebuiltPages || NeedsSweep(applier)))
+                && (_refused.Contains(applier) || applier.Store.HasRebuiltPages
+                    || (NeedsSweep(applier) && !IsWaiting(applier, JobKind.SweepStep))))
                 EnqueueCheckpoint(applier);
     }
 
@@ -183,6 +188,14 @@ internal sealed class MaintenanceQueue
         }
     }
 
+    /// <summary>
+    /// Whether a queued log compaction step may start. It ignores the pace if disk space is at stake. A step that is no
+    /// longer needed starts too, which removes it from the queue.
+    /// </summary>
+    private bool MaySweep(ReplicaApplier applier, MonotonicTime now) => (_emptying is null || _emptying == applier)
+        && (!NeedsSweep(applier) || applier.Store.LogSweep.HasFallenBehind()
+            || Pace.Permits(applier.Replica.Group, now) || _isDiskScarce());
+
     private void EnqueueOnce(Job job)
     {
         if (!IsWaiting(job.Applier, job.Kind)) _waiting.Add(job);
@@ -195,7 +208,7 @@ internal sealed class MaintenanceQueue
     {
         if (_waiting.Count == 0) return;
         var ready = _waiting.FindAll(job => !_running.Contains(job.Applier)
-            && (job.Kind != JobKind.SweepStep || _emptying is null || _emptying == job.Applier));
+            && (job.Kind != JobKind.SweepStep || MaySweep(job.Applier, now)));
         var step = now < _sweepsFirstUntil ? ready.Find(job => job.Kind == JobKind.SweepStep) : null;
         if ((step ?? ready.FirstOrDefault()) is not { } next) return;
         _waiting.Remove(next);

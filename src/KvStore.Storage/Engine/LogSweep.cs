@@ -33,6 +33,11 @@ public sealed class LogSweep
     /// </summary>
     private long _slackLeft;
 
+    /// <summary>The log's size at the last call of <see cref="HasFallenBehind"/>, or null between sweeps.</summary>
+    private long? _observedBytes;
+    /// <summary>The bytes that the sweep owes: twice the growth of the log, less the space that was freed.</summary>
+    private long _debtBytes;
+
     /// <param name="ranges">Returns the store's ranges. It returns a new dictionary whenever they have changed.</param>
     internal LogSweep(IRecordStore records, Func<IReadOnlyDictionary<RangeIncarnation, RangeStore>> ranges,
         ILogger logger)
@@ -46,8 +51,10 @@ public sealed class LogSweep
     /// <summary>Whether a compaction pass over the log has begun and is not complete. Thread-safe.</summary>
     public bool IsActive => _records.LogStart < Volatile.Read(ref _end);
 
-    /// <summary>Whether garbage has made the log at least twice as large as its live records.</summary>
-    public bool IsDue => 2 * SlackBytes >= _records.LogBytes && WouldFree(_records.LogBytes / 4);
+    /// <summary>
+    /// Whether seven sixteenths of the log are garbage. The rest up to the limit of one half gives a paced sweep time.
+    /// </summary>
+    public bool IsDue => 16 * SlackBytes >= 7 * _records.LogBytes && WouldFree(_records.LogBytes / 4);
 
     /// <summary>Whether compacting the log would free enough space to justify the I/O on a nearly full disk.</summary>
     public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
@@ -64,6 +71,19 @@ public sealed class LogSweep
     /// <summary>The part of the log that readable records do not occupy.</summary>
     private long SlackBytes => _records.LogBytes
         - _ranges().Values.Sum(range => range.RecordBytes + range.Index.Tables.Records * RecordOverheadBytes);
+
+    /// <summary>
+    /// Records the size of the log, and returns whether the next step must not wait. That is the case if half of the
+    /// log is garbage, and the sweep frees less than twice what is written. Garbage beyond the limit, as after a large
+    /// deletion, therefore always shrinks.
+    /// </summary>
+    public bool HasFallenBehind()
+    {
+        var bytes = _records.LogBytes;
+        var growth = bytes - (_observedBytes ?? bytes);
+        (_observedBytes, _debtBytes) = (bytes, Math.Max(0, _debtBytes + (growth > 0 ? 2 * growth : growth)));
+        return _debtBytes > bytes / 8 && 2 * SlackBytes >= bytes;
+    }
 
     /// <summary>Takes the next step of the active sweep, or the first step of a new one.</summary>
     /// <exception cref="RecordCorruptException">The log or the index could not be read.</exception>
@@ -96,6 +116,7 @@ public sealed class LogSweep
         // Finish the pass early once all garbage has been found, because the rest of the log is live and copying it
         // would free nothing.
         if (_slackLeft == 0 && _records.LogStart % unitBytes == 0) _end = 0;
+        if (!IsActive && !IsDue) (_observedBytes, _debtBytes) = (null, 0);
         return !IsActive ? SweepOutcome.Completed
             : step.HasEmptiedFile || _records.LogStart == until ? SweepOutcome.NeedsCheckpoint : SweepOutcome.Advanced;
     }

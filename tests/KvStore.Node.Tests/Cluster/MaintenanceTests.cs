@@ -148,10 +148,11 @@ public sealed class MaintenanceTests : IDisposable
 
         /// <summary>
         /// If set, the store reports a huge log, and each garbage collection step calls this action and frees nothing.
+        /// The log grows with every step, so the sweep falls behind and is not paced.
         /// </summary>
         public Action? EndlessStep { get; set; }
 
-        public override long LogBytes => EndlessStep is null ? base.LogBytes : 1L << 40;
+        public override long LogBytes => EndlessStep is null ? base.LogBytes : (1L + _steps) << 40;
 
         public override ReclaimStep? Reclaim(long until, IsLive isLive)
         {

@@ -85,7 +85,7 @@ public sealed class LogSweepTests : IDisposable
     }
 
     [Theory, InlineData(10), InlineData(2000)]
-    public void A_sweep_is_due_when_the_log_is_twice_as_large_as_its_live_records(int valueBytes)
+    public void A_sweep_is_due_shortly_before_the_log_is_twice_as_large_as_its_live_records(int valueBytes)
     {
         using var store = _twins.Open();
         var (range, value) = (store.CreateRange(new RangeIncarnation(1)), new string('v', valueBytes));
@@ -97,7 +97,7 @@ public sealed class LogSweepTests : IDisposable
             range.Compact(range.Revision);
         }
 
-        Assert.InRange((double)range.Revision.Value / keys, 1.85, 2.15);
+        Assert.InRange((double)range.Revision.Value / keys, 1.65, 1.9);
     }
 
     [Fact]
