@@ -72,6 +72,12 @@ public interface IRecordStore : IDisposable
     void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => ReadMany(ids, records);
 
     /// <summary>
+    /// Returns a reader that works like <see cref="ReadManySmall"/>, and is faster if its batches follow each other in
+    /// the log. Only one thread may use it at a time.
+    /// </summary>
+    RecordBatchReader OpenSequentialReader() => ReadManySmall;
+
+    /// <summary>
     /// Reads the records that the store holds in memory, and never waits for the disk. It skips each position of
     /// <paramref name="records"/> that is not null, and may leave out any record.
     /// </summary>
@@ -173,6 +179,8 @@ public interface IRecordStore : IDisposable
 public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 
 public delegate void RecordVisitor(in RecordId id, ReadOnlySpan<byte> record);
+
+public delegate void RecordBatchReader(ReadOnlySpan<RecordId> ids, Span<byte[]?> records);
 
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 

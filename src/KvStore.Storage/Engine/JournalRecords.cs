@@ -8,19 +8,20 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal static class JournalRecords
 {
-    /// <param name="store">The store that has the values.</param>
+    /// <param name="read">Reads the values from the store.</param>
     /// <param name="range">The range whose index has filled the page.</param>
     /// <param name="page">A page of the journal.</param>
     /// <param name="writes">Positions in the page.</param>
     /// <returns>One record per position, or null as in <see cref="IRecordStore.ReadManySmall"/>.</returns>
-    public static byte[]?[] Read(IRecordStore store, RangeDescription range, IndexPage page, ReadOnlySpan<int> writes)
+    public static byte[]?[] Read(RecordBatchReader read, RangeDescription range, IndexPage page,
+        ReadOnlySpan<int> writes)
     {
         Span<RecordId> ids = stackalloc RecordId[Leaf.Capacity];
         var records = new byte[]?[writes.Length];
         int values = 0;
         foreach (int write in writes)
             if (!page[write].IsTombstone) ids[values++] = range.IdOf(page[write]);
-        store.ReadManySmall(ids[..values], records.AsSpan(0, values));
+        read(ids[..values], records.AsSpan(0, values));
         for (int i = writes.Length - 1; i >= 0; i--)
             records[i] = page[writes[i]].IsTombstone ? TombstoneOf(range, page, writes[i]) : records[--values];
         return records;

@@ -104,11 +104,11 @@ public sealed class RangeSnapshot : IDisposable
     public IEnumerable<List<KeyValue>> ReadByRevision(Revision from, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, long bytesMax)
     {
-        var (values, bytes) = (new List<KeyValue>(), 0L);
+        var (values, bytes, read) = (new List<KeyValue>(), 0L, _records.Uncached.OpenSequentialReader());
         foreach (var ids in IdsAt(Revision, from, start, end))
         {
             if (ids.Length == 0) yield return [];
-            foreach (var (id, record) in Read([ids]))
+            foreach (var (id, record) in Read([ids], read))
             {
                 if (values.Count > 0 && bytes + record.Length > bytesMax)
                 {
@@ -244,7 +244,8 @@ public sealed class RangeSnapshot : IDisposable
         var compacted = Description.CompactRevision;
         Invariant.That(_pin.Revision <= compacted, "records are read under a pin on all history");
         if (from <= compacted)
-            foreach (var pair in Read(IdsAt(compacted, from, start, end))) yield return pair;
+            foreach (var pair in Read(IdsAt(compacted, from, start, end), _records.Uncached.OpenSequentialReader()))
+                yield return pair;
         var after = from <= compacted ? compacted : new Revision(from.Value - 1);
         foreach (var pair in ReadJournal(after, start, end)) yield return pair;
     }
@@ -263,7 +264,7 @@ public sealed class RangeSnapshot : IDisposable
 
     public void Dispose() => _pin.Release();
 
-    private IEnumerable<(RecordId Id, byte[] Record)> Read(IEnumerable<RecordId[]> batches)
+    private IEnumerable<(RecordId Id, byte[] Record)> Read(IEnumerable<RecordId[]> batches, RecordBatchReader read)
     {
         foreach (var ids in batches)
         {
@@ -271,7 +272,7 @@ public sealed class RangeSnapshot : IDisposable
             // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
             // the snapshot is sufficient.
             ThrowIfEnded();
-            _records.Uncached.ReadManySmall(ids, records);
+            read(ids, records);
             ThrowIfEnded();
             for (int i = 0; i < ids.Length; i++)
                 yield return (ids[i], Checked(records[i] ?? ReadAlone(ids[i]), ids[i]));
@@ -295,6 +296,7 @@ public sealed class RangeSnapshot : IDisposable
         var page = new IndexPage();
         var writes = new int[Leaf.Capacity];
         var place = _index.Resident.JournalStart;
+        var read = _records.Uncached.OpenSequentialReader();
         var more = true;
         while (more)
         {
@@ -304,7 +306,7 @@ public sealed class RangeSnapshot : IDisposable
             // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
             // the snapshot is sufficient.
             ThrowIfEnded();
-            var records = JournalRecords.Read(_records.Uncached, Description, page, writes.AsSpan(0, count));
+            var records = JournalRecords.Read(read, Description, page, writes.AsSpan(0, count));
             ThrowIfEnded();
             for (int i = 0; i < count; i++)
             {

@@ -69,7 +69,7 @@ public sealed class WriteCursor : IDisposable
     /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public int Read(ReadOnlySpan<int> writes, Span<KeyValue> values, int largeMax = int.MaxValue)
     {
-        var records = JournalRecords.Read(_records, _description, _page, writes);
+        var records = JournalRecords.Read(_records.ReadManySmall, _description, _page, writes);
         ThrowIfEnded();
         for (int i = 0; i < writes.Length; i++)
         {

@@ -35,6 +35,8 @@ internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, F
     /// </summary>
     public Exception? Failure => _failure;
 
+    public LogFileSet Files => files;
+
     public FailedReads FailedReads { get; } = new();
 
     /// <summary>

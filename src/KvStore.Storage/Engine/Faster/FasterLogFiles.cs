@@ -34,6 +34,14 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
             new Revision(BinaryPrimitives.ReadUInt64LittleEndian(header[RevisionAt..])),
             BinaryPrimitives.ReadUInt32LittleEndian(header[SubAt..]));
 
+    /// <summary>Whether the bytes begin with a record that is neither abandoned nor replaced.</summary>
+    public static bool IsCurrent(ReadOnlySpan<byte> header) =>
+        (BinaryPrimitives.ReadUInt64LittleEndian(header) & (ValidBit | SealedBit | TombstoneBit)) == ValidBit;
+
+    /// <summary>Returns the unchecked value of a record that the bytes contain completely.</summary>
+    public static ReadOnlySpan<byte> ValueOf(ReadOnlySpan<byte> bytes) =>
+        bytes.Slice(HeaderBytes, BinaryPrimitives.ReadInt32LittleEndian(bytes[LengthAt..]));
+
     public long PageEnd(long address) => (address / options.PageBytes + 1) * options.PageBytes;
 
     public bool IsPageStart(long address) => address == FirstAddress || address % options.PageBytes == 0;

@@ -310,6 +310,8 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
+    public RecordBatchReader OpenSequentialReader() => new FasterLogCursor(this, _store.Log, _device.Files).Read;
+
     public ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
     {
         var session = TakeReader();

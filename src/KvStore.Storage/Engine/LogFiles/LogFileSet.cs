@@ -16,10 +16,11 @@ internal sealed class LogFileSet : IDisposable
     private const string CompressedSuffix = ".z", TemporarySuffix = ".z.new";
 
     private readonly string _prefix;
-    /// <summary>Guards the next three fields.</summary>
+    /// <summary>Guards the next four fields.</summary>
     private readonly Lock _lock = new();
     private readonly Dictionary<int, LogFile> _open = [];
     private readonly HashSet<int> _compressed;
+    private bool _isDisposed;
     /// <summary>The first file that is not reclaimed.</summary>
     private volatile int _first;
     /// <summary>Keeps a checkpoint and a compression from deleting the same file.</summary>
@@ -74,6 +75,7 @@ internal sealed class LogFileSet : IDisposable
         lock (_lock)
         {
             if (_open.TryGetValue(number, out var file)) return file;
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (IsReclaimed(number)) throw new IOException($"{PathOf(number)} has been reclaimed");
             return _open[number] = _compressed.Contains(number)
                 ? new CompressedLogFile(FileSystem.Open(PathOf(number), FileOpen.ReadOnly), number, Sizes, Headers)
@@ -150,6 +152,7 @@ internal sealed class LogFileSet : IDisposable
         {
             foreach (var file in _open.Values) file.Dispose();
             _open.Clear();
+            _isDisposed = true;
         }
     }
 

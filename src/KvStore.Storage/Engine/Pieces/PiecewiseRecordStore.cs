@@ -99,6 +99,8 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadMany(ids, records);
 
+    public RecordBatchReader OpenSequentialReader() => log.OpenSequentialReader();
+
     public void ReadResident(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadResident(ids, records);
 
     public void VisitNeighbors(in RecordId id, RecordVisitor visit) => log.VisitNeighbors(id, visit);
