@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
-using System.Numerics;
 using Google.Protobuf;
 using KvStore.Node.Peer;
+using KvStore.Storage;
 
 namespace KvStore.Node.Snapshots;
 
@@ -14,7 +13,7 @@ internal static class ChunkChecksum
 {
     public static uint Of(SnapshotChunk chunk)
     {
-        var crc = uint.MaxValue;
+        var crc = 0u;
         Add(ref crc, chunk.StreamId);
         Add(ref crc, chunk.Number);
         Add(ref crc, chunk.Term);
@@ -30,18 +29,10 @@ internal static class ChunkChecksum
             Add(ref crc, (ulong)record.Record.Length);
             Add(ref crc, record.Record.Span);
         }
-        return ~crc;
+        return crc;
     }
 
-    private static void Add(ref uint crc, ulong value) =>
-        crc = BitOperations.Crc32C(crc,
-            BitConverter.IsLittleEndian ? value : BinaryPrimitives.ReverseEndianness(value));
+    private static void Add(ref uint crc, ulong value) => crc = Crc32C.Append(crc, value);
 
-    private static void Add(ref uint crc, ReadOnlySpan<byte> bytes)
-    {
-        for (; bytes.Length >= sizeof(ulong);
-             bytes = bytes[sizeof(ulong)..])
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
-        foreach (var b in bytes) crc = BitOperations.Crc32C(crc, b);
-    }
+    private static void Add(ref uint crc, ReadOnlySpan<byte> bytes) => crc = Crc32C.Append(crc, bytes);
 }

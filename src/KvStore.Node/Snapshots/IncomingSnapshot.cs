@@ -19,8 +19,8 @@ internal sealed class IncomingSnapshot : IDisposable
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
     private readonly SnapshotInstall _install;
     private readonly long _bytesExpected;
-    /// <summary>The position of the newest record of each range.</summary>
-    private readonly Dictionary<RangeIncarnation, (ulong Revision, uint Sub)> _newest = [];
+    /// <summary>The id of the newest record of each range.</summary>
+    private readonly Dictionary<RangeIncarnation, RecordId> _newest = [];
     /// <summary>The received pieces of the state, or null if the state is complete.</summary>
     private List<ByteString>? _pieces;
     private long _stateBytes, _missingStateBytes;
@@ -63,19 +63,7 @@ internal sealed class IncomingSnapshot : IDisposable
         Invariant.That(chunk.Number == Expected);
         AddState(chunk);
         var holdsKeys = State.Leases.Count > 0 || State.Ranges.Any(range => range.ExpiringKeys > 0);
-        foreach (var record in chunk.Records)
-        {
-            var id = new RecordId(new RangeIncarnation(record.Incarnation), new Revision(record.Revision), record.Sub);
-            var range = _install.Store.FindRange(id.Incarnation)
-                ?? throw new InvalidDataException(
-                    $"a snapshot record belongs to range incarnation {record.Incarnation}, which the snapshot's "
-                    + "state does "
-                    + "not list");
-            CheckOrder(record);
-            range.Restore(id, record.Record.Span);
-            if (holdsKeys) CountHeldKey(StoredRecord.Parse(record.Record.Span, id));
-            _bytes += record.Record.Length;
-        }
+        foreach (var pack in chunk.Records) AddRecords(pack, holdsKeys);
         if (chunk.Done) CheckRevisions();
         (LastChunk, LastChunkAt) = (chunk, now);
         Expected++;
@@ -136,6 +124,32 @@ internal sealed class IncomingSnapshot : IDisposable
         return _install.Commit(State.CalculateSize(), to => State.WriteTo(to));
     }
 
+    /// <summary>Stores one record, or several that are concatenated (see <see cref="RecordPacks"/>).</summary>
+    private void AddRecords(SnapshotRecord pack, bool holdsKeys)
+    {
+        var id = new RecordId(new RangeIncarnation(pack.Incarnation), new Revision(pack.Revision), pack.Sub);
+        var range = _install.Store.FindRange(id.Incarnation)
+            ?? throw new InvalidDataException(
+                $"a snapshot record belongs to range incarnation {pack.Incarnation}, which the snapshot's state does "
+                + "not list");
+        if (_newest.TryGetValue(id.Incarnation, out var newest)) CheckOrder(newest, id);
+        var rest = pack.Record.Span;
+        range.TouchKeysOf(rest);
+        while (true)
+        {
+            var record = StoredRecord.FirstOf(rest);
+            range.Restore(id, record);
+            if (holdsKeys) CountHeldKey(StoredRecord.Parse(record, id));
+            rest = rest[record.Length..];
+            if (rest.IsEmpty) break;
+            var next = StoredRecord.IdIn(id.Incarnation, rest);
+            CheckOrder(id, next);
+            id = next;
+        }
+        _newest[id.Incarnation] = id;
+        _bytes += pack.Record.Length;
+    }
+
     private void AddState(SnapshotChunk chunk)
     {
         if (chunk.State is { } newer)
@@ -181,14 +195,12 @@ internal sealed class IncomingSnapshot : IDisposable
     /// Validates the order of records. The store asserts that order, and data from a peer must not trigger an
     /// assertion.
     /// </summary>
-    private void CheckOrder(SnapshotRecord record)
+    private static void CheckOrder(in RecordId previous, in RecordId id)
     {
-        var (incarnation, position) = (new RangeIncarnation(record.Incarnation), (record.Revision, record.Sub));
-        if (_newest.TryGetValue(incarnation, out var previous) && position.CompareTo(previous) <= 0)
+        if (id.Revision < previous.Revision || (id.Revision == previous.Revision && id.Sub <= previous.Sub))
             throw new InvalidDataException(
-                $"the snapshot's records are out of order: record {record.Sub} of revision {record.Revision} follows "
+                $"the snapshot's records are out of order: record {id.Sub} of revision {id.Revision} follows "
                 + $"record {previous.Sub} of revision {previous.Revision}");
-        _newest[incarnation] = position;
     }
 
     /// <summary>
@@ -202,7 +214,7 @@ internal sealed class IncomingSnapshot : IDisposable
         foreach (var range in State.Ranges)
         {
             var needed = Math.Max(range.CompactRevision,
-                _newest.GetValueOrDefault(new RangeIncarnation(range.Incarnation)).Revision);
+                _newest.GetValueOrDefault(new RangeIncarnation(range.Incarnation)).Revision.Value);
             if (needed > range.Revision)
                 throw new InvalidDataException(
                     $"the snapshot's state ends a range at revision {range.Revision}, but its records or its compacted "
@@ -218,7 +230,7 @@ internal sealed class IncomingSnapshot : IDisposable
                     RangeDescription.New(new RangeIncarnation(range.Incarnation)) with
                     {
                         CompactRevision = new Revision(range.CompactRevision),
-                    });
+                    }).BeginRestore();
     }
 
     public void Dispose() => _install.Dispose();

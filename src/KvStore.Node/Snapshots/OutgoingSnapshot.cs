@@ -6,6 +6,8 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.Shared.Transfers;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
@@ -39,6 +41,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     private const int PartsMax = 20;
 
     private readonly GroupReplica _replica;
+    private readonly bool _packsRecords;
     private IReadOnlyList<RangeSnapshot> _ranges;
     private IEnumerator<(RecordId Id, byte[] Record)> _records;
     private readonly TransferWindow _window = new(ChunksUnderWayMin);
@@ -63,12 +66,13 @@ internal sealed class OutgoingSnapshot : IDisposable
     private MonotonicTime _partBegan;
 
     public OutgoingSnapshot(GroupReplica replica, ReplicaId to, NodeId node, Term term, ulong streamId,
-        GroupState state, IReadOnlyList<RangeSnapshot> ranges, long bytes, MonotonicTime now)
+        GroupState state, IReadOnlyList<RangeSnapshot> ranges, long bytes, ClusterMap? map, MonotonicTime now)
     {
         (_replica, To, Node, Term, StreamId, _state, _ranges, _bytes, LastProgress, _partBegan) = (replica, to, node,
             term, streamId, state, ranges, bytes, now, now);
         Index = new LogIndex(state.AppliedIndex);
-        _records = ranges.SelectMany(range => range.Records(Revision.Zero)).GetEnumerator();
+        _packsRecords = map.Supports(ClusterFeature.PackedSnapshots);
+        _records = Enumerate(ranges.SelectMany(range => range.Records(Revision.Zero)));
     }
 
     public ReplicaId To { get; }
@@ -184,11 +188,14 @@ internal sealed class OutgoingSnapshot : IDisposable
         Invariant.That(WantsMore);
         Dispose();
         _ranges = [.. ranges.Select(range => range.Range)];
-        _records = ranges.SelectMany(range => range.Records).GetEnumerator();
+        _records = Enumerate(ranges.SelectMany(range => range.Records));
         (_state, Index, _partBegan, WantsMore) = (state, new LogIndex(state.AppliedIndex), now, false);
         _parts++;
         Share.BeginNextRound();
     }
+
+    private IEnumerator<(RecordId, byte[])> Enumerate(IEnumerable<(RecordId, byte[])> records) =>
+        (_packsRecords ? RecordPacks.Of(records) : records).GetEnumerator();
 
     private SnapshotChunk ReadChunk(int bytesMax, MonotonicTime now)
     {

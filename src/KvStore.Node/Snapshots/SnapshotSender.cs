@@ -78,6 +78,9 @@ internal sealed class SnapshotSender
 
     public required MemoryPressure Memory { get; init; }
 
+    /// <summary>Returns the node's cluster map, whose version selects the format of a new stream.</summary>
+    public required Func<ClusterMap?> Map { get; init; }
+
     /// <summary>
     /// Queues a snapshot for a follower. When a stream slot is free, the state is pinned on the apply worker and then
     /// sent. The outcome is posted to the loop as a <see cref="SnapshotReport"/>. Called from a replica loop.
@@ -146,7 +149,7 @@ internal sealed class SnapshotSender
         _background.Post(
             () => Begin(pinned,
                 new OutgoingSnapshot(pinned.Replica, request.To, request.Node, request.Term, _random.Next(), state,
-                    ranges, bytes, _time.Now)
+                    ranges, bytes, Map(), _time.Now)
                 {
                     FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory,
                     Share = new(_admission.Limit),

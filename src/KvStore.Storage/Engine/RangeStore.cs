@@ -52,6 +52,19 @@ public sealed class RangeStore : RangeReader
         KeysTouched += hashes.Length;
     }
 
+    /// <summary>Like <see cref="Touch"/>, for concatenated records that are about to be restored.</summary>
+    public void TouchKeysOf(ReadOnlySpan<byte> records)
+    {
+        Span<ulong> hashes = stackalloc ulong[TouchedMax];
+        int count = 0;
+        while (count < TouchedMax && StoredRecord.TryView(StoredRecord.FirstOf(records), out var record))
+        {
+            hashes[count++] = HashOf(record.Key);
+            records = records[record.Bytes.Length..];
+        }
+        if (count > 1) Touch(hashes[..count]);
+    }
+
     public const int TouchedMax = 64;
 
     /// <summary>The number of keys prefetched so far, including repetitions.</summary>
@@ -222,6 +235,12 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
+    /// Announces that the range is only filled with <see cref="Restore"/> until the next <see cref="Publish"/>, and is
+    /// not read meanwhile. Its keys can then be indexed in sorted batches.
+    /// </summary>
+    public void BeginRestore() => _index.Tables.BeginLoad();
+
+    /// <summary>
     /// Restores a record unchanged, when a snapshot is installed or a range is staged. Records must be restored in
     /// order of revision and sub-revision. The id must name this range incarnation or one of its ancestors.
     /// </summary>
@@ -249,6 +268,7 @@ public sealed class RangeStore : RangeReader
     public void Publish(Revision revision)
     {
         Invariant.That(revision >= Revision && revision >= _written);
+        _index.Tables.EndLoad();
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
         // If a snapshot was released, drop the compacted history that it pinned. Skip this if the range is in the

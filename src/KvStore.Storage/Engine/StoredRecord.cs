@@ -74,6 +74,18 @@ public readonly ref struct StoredRecord
         ? new RecordId(incarnation, default, 0)
         : new RecordId(incarnation, new StoredRecord(bytes).Modified, new StoredRecord(bytes).Sub);
 
+    /// <summary>
+    /// Returns the first of several concatenated records, from its unverified header. A record with a long key does not
+    /// store its length, so it extends to the end of the bytes.
+    /// </summary>
+    public static ReadOnlySpan<byte> FirstOf(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes || HasLongKey(bytes)) return bytes;
+        var first = new StoredRecord(bytes);
+        long length = HeaderBytes + first.KeyLength + first.TrailerLength;
+        return bytes[..(int)Math.Min(length + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..]), bytes.Length)];
+    }
+
     /// <summary>Copies the record for another range.</summary>
     /// <param name="sub">The record's sub-revision in the target range.</param>
     /// <param name="convertDeadline">Converts a deadline to the target group's time. It must not return 0.</param>

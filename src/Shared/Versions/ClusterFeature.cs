@@ -104,6 +104,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature RecordFlaws = new(7, "reporting why an indexed record is not JSON");
     public static readonly ClusterFeature ParallelCommits = new(7, "committing in two consensus rounds");
 
+    public static readonly ClusterFeature PackedSnapshots = new(8, "packing the records of a Raft snapshot");
     public static readonly ClusterFeature LongPromises = new(8, "a leader lease of more than 500 ms");
     public static readonly ClusterFeature ClosingLeases = new(8, "closing a lease in every group before it ends");
     public static readonly ClusterFeature EitherDay = new(8, "a cron job that matches either day field");

@@ -19,8 +19,7 @@ public class ChunkChecksumTests
 
     [Fact]
     public void It_is_the_number_that_the_format_names() =>
-        Assert.Equal(ChunkChecksum.Of(Chunk()),
-            ChunkChecksum.Of(SnapshotChunk.Parser.ParseFrom(Chunk().ToByteArray())));
+        Assert.Equal(0x8FB9F8CBu, ChunkChecksum.Of(SnapshotChunk.Parser.ParseFrom(Chunk().ToByteArray())));
 
     [Fact]
     public void Every_field_counts()

@@ -201,6 +201,7 @@ public sealed class PagedModelTests : IDisposable
         var incarnation = new RangeIncarnation(_range.Incarnation.Value + 1);
         var copy = _store.CreateRange(RangeDescription.New(incarnation) with { CompactRevision =
             _range.CompactRevision });
+        if (incarnation.Value % 2 == 0) copy.BeginRestore();
         using (var snapshot = _range.Snapshot(null, SnapshotHistory.All))
             foreach (var (id, record) in snapshot.Records(Revision.Zero))
                 copy.Restore(id with { Incarnation = incarnation }, record);

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index.Arena;
 
@@ -18,8 +19,15 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     private const int BytesPerVersion = 68, BytesPerEntry = 40, BytesPerLeaf = 700;
     /// <summary>The memory of a key with one version, without the key's bytes.</summary>
     private const int BytesPerKey = BytesPerVersion + BytesPerEntry + 3 * BytesPerLeaf / (2 * Leaf.Capacity);
+    /// <summary>
+    /// The number of keys that a load adds to the tree at once. Larger batches save more cache misses, but the sender of
+    /// a snapshot would have to wait for them.
+    /// </summary>
+    private const int LoadBatchKeys = 16 << 10;
 
     private long _keyBytes, _keyBytesPeak;
+    /// <summary>During a load, the entries that are in the hash map but not in the tree yet. Otherwise null.</summary>
+    private List<int>? _loaded;
 
     public SlotArena<EntrySlot> Entries { get; } = new();
     public SlotArena<VersionSlot> Versions { get; } = new();
@@ -106,7 +114,34 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     public void Publish(ReadOnlySpan<byte> key, ulong hash, int entry)
     {
         Map.Add(hash, entry);
-        Tree.Add(key, entry, NewestOf(entry));
+        if (_loaded is null) Tree.Add(key, entry, NewestOf(entry));
+        else
+        {
+            _loaded.Add(entry);
+            if (_loaded.Count == LoadBatchKeys) CompleteTree();
+        }
+    }
+
+    /// <summary>
+    /// Lets <see cref="Publish"/> collect new keys and add them to the tree in key order, so that consecutive keys use
+    /// the same branches. Until <see cref="EndLoad"/>, every use of the tree must follow <see cref="CompleteTree"/>.
+    /// </summary>
+    public void BeginLoad() => _loaded ??= [];
+
+    public void EndLoad()
+    {
+        if (_loaded is null) return;
+        CompleteTree();
+        _loaded = null;
+    }
+
+    /// <summary>Adds the keys that a load has collected to the tree.</summary>
+    public void CompleteTree()
+    {
+        if (_loaded is not { Count: > 0 }) return;
+        EntrySort.Sort(this, CollectionsMarshal.AsSpan(_loaded));
+        foreach (int entry in _loaded) Tree.Add(KeyOf(entry), entry, NewestOf(entry));
+        _loaded.Clear();
     }
 
     /// <summary>
@@ -141,6 +176,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     /// </summary>
     public void Unpublish(int entry)
     {
+        CompleteTree();
         var key = KeyOf(entry);
         Tree.Remove(key, entry);
         Map.Remove(KeyHash.Of(key), entry);

@@ -177,7 +177,11 @@ internal sealed class KeyIndex
         bool wasDeleted = place.Entry != 0 && _tables.NewestOf(entry).IsTombstone;
         _tables.Link(entry, slot);
         if (place.Entry == 0) _tables.Publish(key, place.Hash, entry);
-        else if (wasDeleted || version.IsTombstone) _tables.Tree.SetNewest(key, entry, version);
+        else if (wasDeleted || version.IsTombstone)
+        {
+            _tables.CompleteTree();
+            _tables.Tree.SetNewest(key, entry, version);
+        }
         _tables.Journal.Add(slot);
     }
 

@@ -76,6 +76,7 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     /// <returns>Whether another step should follow. False also if the pages cannot be written at the moment.</returns>
     public bool Sweep()
     {
+        Tables.CompleteTree();
         if (_sweep is null && Tables.Entries.Count == 0)
         {
             if (IsIdleAndOversized) ReplaceTables();
