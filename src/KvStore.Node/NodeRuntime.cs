@@ -87,7 +87,7 @@ internal sealed class NodeRuntime
         Health = new NodeHealth(options.Id, new PeerReports(RoundTrips), () => View.Map, time);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest)
         {
-            Syncs = Health.Syncs,
+            Syncs = Health.Syncs, RoundTrips = RoundTrips,
         };
         _healthMonitor =
             new HealthMonitor(options.Id, Health, WalWriter, RoundTrips, () => View.Map, services, failure, logger);

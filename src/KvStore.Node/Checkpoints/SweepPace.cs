@@ -19,7 +19,10 @@ internal sealed class SweepPace(NodeId self, Func<NodeView> view, Func<DateTimeO
     /// <summary>No step begins this late in a turn, because it would reach into the next one.</summary>
     private static readonly TimeSpan TurnEnd = TimeSpan.FromMilliseconds(400);
 
+    /// <summary>A node that applies fewer than <see cref="BusyEntries"/> entries in this time is not paced.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(500);
+
+    private const int BusyEntries = 10;
 
     private long _appliedEntries;
     private MonotonicTime _idleFrom, _restUntil;
@@ -30,7 +33,8 @@ internal sealed class SweepPace(NodeId self, Func<NodeView> view, Func<DateTimeO
     public bool Permits(GroupId group, MonotonicTime now)
     {
         var applied = view().Replicas.Sum(replica => (long)replica.Applied.Value);
-        if (applied != _appliedEntries) (_appliedEntries, _idleFrom) = (applied, now + IdleAfter);
+        if (Math.Abs(applied - _appliedEntries) >= BusyEntries)
+            (_appliedEntries, _idleFrom) = (applied, now + IdleAfter);
         return now >= _idleFrom || (now >= _restUntil && HasTurn(group));
     }
 

@@ -3,6 +3,7 @@ using KvStore.Node.Health;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
+using KvStore.Node.Transport;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Storage.Wal;
@@ -55,6 +56,8 @@ internal sealed class WalWriter : NodeWorker
     }
 
     public required SyncMeter Syncs { get; init; }
+
+    public required RoundTrips RoundTrips { get; init; }
 
     /// <summary>How full the disk was after the last write or check.</summary>
     public DiskLevel Disk => _disk;
@@ -153,12 +156,18 @@ internal sealed class WalWriter : NodeWorker
         _measures?.SlowSyncs.End(_time.Now);
         _disk = LevelOf(_wal);
         KeepToTarget(now);
-        // A stopped replica cannot checkpoint. It keeps its entries until the WAL nears its target.
         while (_wal.QuietGroups.TryTakeDue(out var quiet))
-            if (_view().Find(quiet) is { StoppedReason: null }) _tryCheckpoint(quiet);
+            if (MayReleaseEarly(quiet)) _tryCheckpoint(quiet);
         if ((!_wal.HasRoom || _wal.IsAtTarget) && (again is null || again > CheckInterval)) again = CheckInterval;
         return again is { } wait ? now + wait : null;
     }
+
+    /// <summary>
+    /// A stopped replica cannot checkpoint. While a node of the group is unresponsive, the followers keep their entries
+    /// too, because any of them may lead when that node returns.
+    /// </summary>
+    private bool MayReleaseEarly(GroupId group) => _view().Find(group) is { StoppedReason: null }
+        && _view().Map?.Find(group)?.Replicas.Any(other => RoundTrips.Unresponsive.Contains(other.Node)) != true;
 
     private static DiskLevel LevelOf(Wal wal) =>
         wal.HasRoom ? DiskLevel.Roomy : wal.HasRoomForOthers ? DiskLevel.NearlyFull : DiskLevel.Full;

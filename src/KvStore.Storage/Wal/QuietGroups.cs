@@ -33,8 +33,8 @@ public sealed class QuietGroups
     public bool TryTakeDue(out GroupId group) => _due.TryDequeue(out group);
 
     /// <summary>
-    /// Returns the group's last old entry, or None. Unlike <see cref="Wal.IndexToForget"/>, it is only advice: the
-    /// group keeps the entries that a follower lacks. Thread-safe.
+    /// Returns the group's last old entry, or None. Unlike <see cref="Wal.IndexToForget"/>, it is only advice: a
+    /// leader keeps the entries that a follower lacks. Thread-safe.
     /// </summary>
     public LogIndex IndexToRelease(GroupId group)
     {

@@ -40,7 +40,7 @@ public sealed class EarlyLogReleaseTests
     {
         using var cluster = Started(nodes: 3);
         var busy = cluster.RangeOf("a").Group;
-        var idleKey = new[] { "horse", "pear", "zebra" }.First(key => cluster.RangeOf(key).Group != busy);
+        var idleKey = IdleKeyOf(cluster);
         var idle = cluster.RangeOf(idleKey).Group;
         var follower = cluster.Nodes.First(node => !node.Node.Leads(busy) && !node.Node.Leads(idle));
         follower.Kill();
@@ -56,6 +56,22 @@ public sealed class EarlyLogReleaseTests
         Assert.Equal("missed", cluster.Get(idleKey, ReadConsistency.Stale, follower));
         Assert.Equal((isLong, false), (copied.Contains(busy), copied.Contains(idle)));
     }
+
+    [Fact]
+    public void Followers_keep_the_log_of_an_idle_group_while_one_of_its_nodes_is_down()
+    {
+        using var cluster = Started(nodes: 3);
+        var idle = cluster.RangeOf(IdleKeyOf(cluster)).Group;
+        cluster.Nodes[2].Kill();
+        cluster.RunFor(TimeSpan.FromSeconds(6));
+
+        for (var i = 0; i < 50; i++) cluster.Put("a", Value);
+
+        Assert.All(cluster.Up, node => Assert.Equal(new LogIndex(1), cluster.StatusOf(node, idle).First));
+    }
+
+    private static string IdleKeyOf(VirtualCluster cluster) =>
+        new[] { "horse", "pear", "zebra" }.First(key => cluster.RangeOf(key).Group != cluster.RangeOf("a").Group);
 
     private static VirtualCluster Started(int nodes) => VirtualCluster.Started(1, nodes, static options => options with
     {

@@ -93,12 +93,15 @@ public class FullDiskTests
         var (group, value) = (cluster.RangeOf("apple").Group, new string('x', 50_000));
         var elsewhere = new[] { "grape", "nut", "tomato" }.First(key => cluster.RangeOf(key).Group != group);
         var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(group));
-        for (var i = 0; i < 380; i++) cluster.Put(elsewhere, value);
+        // Late checkpoints let the log grow, which leaves many free files. A restart would delete them.
+        follower.Workers.Stalled = "background";
+        for (var i = 0; i < 340; i++) cluster.Put(elsewhere, value);
+        follower.Workers.Stalled = null;
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        follower.Kill();
+        cluster.Network.Isolate(follower.Id, cluster.Nodes.Where(node => node != follower).Select(node => node.Id));
         for (var i = 0; i < 500; i++) cluster.PutUntilAcknowledged($"apple{i}", value);
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + 21 * ReserveBytes;
-        follower.Start();
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + 26 * ReserveBytes;
+        cluster.Network.Heal();
         cluster.WaitUntilConverged(group);
     }
 

@@ -14,8 +14,7 @@ public sealed class LogLimitTests : IDisposable
     private const string CheckpointWorker = "background";
     private static readonly string Value = new('x', 10_000);
 
-    private readonly VirtualCluster _cluster = VirtualCluster.Started(6,
-        configure: static options => options with { WalSegmentBytes = 64 << 10, WalTargetBytes = TargetBytes });
+    private VirtualCluster _cluster = Started(segmentBytes: 64 << 10);
 
     private GroupId Busy => _cluster.RangeOf("a").Group;
     private string IdleKey => new[] { "horse", "pear", "zebra" }.First(key => _cluster.RangeOf(key).Group != Busy);
@@ -106,6 +105,9 @@ public sealed class LogLimitTests : IDisposable
     [Fact]
     public void An_idle_group_gives_up_its_log_after_a_change_of_members_and_a_restart()
     {
+        // With large segments, the change of members is not released before the restart.
+        _cluster.Dispose();
+        _cluster = Started(segmentBytes: 256 << 10);
         var third = _cluster.Nodes[2];
         var old = _cluster.StatusOf(third, Idle).Replica;
         var reseed = new ReseedReplica { GroupId = Idle.Value, ReplicaId = old.Value };
@@ -115,7 +117,7 @@ public sealed class LogLimitTests : IDisposable
         _cluster.RunFor(TimeSpan.FromSeconds(20));
         Assert.NotEqual(old, _cluster.StatusOf(third, Idle).Replica);
         // The value is large enough to trigger a checkpoint.
-        _cluster.Put(IdleKey, new string('x', (int)TargetBytes / 4));
+        _cluster.Put(IdleKey, new string('x', (int)TargetBytes / 8));
         _cluster.RunFor(TimeSpan.FromSeconds(1));
         var follower = _cluster.Nodes.First(node => node != third && !node.Node.Leads(Idle));
         follower.Kill();
@@ -128,6 +130,9 @@ public sealed class LogLimitTests : IDisposable
         PutWithinTheTarget();
         _cluster.WaitUntilConverged(Busy);
     }
+
+    private static VirtualCluster Started(int segmentBytes) => VirtualCluster.Started(6,
+        configure: options => options with { WalSegmentBytes = segmentBytes, WalTargetBytes = TargetBytes });
 
     private void PutWithinTheTarget()
     {

@@ -100,10 +100,10 @@ public sealed class SweepPaceTests : IDisposable
     private void RunRound(bool writes)
     {
         _steps.Clear();
-        for (var end = _cluster.Clock.Now + Round; _cluster.Clock.Now < end; _cluster.RunFor(StepTime / 2))
-            if (writes)
-                _ = _cluster.Propose(_cluster.WaitForLeaderOf(new GroupId(1)), _cluster.RangeOf("a"),
-                    TestBatch.Put("a", "1"));
+        var (leader, range) = (_cluster.WaitForLeaderOf(new GroupId(1)), _cluster.RangeOf("a"));
+        for (var delay = TimeSpan.Zero; writes && delay < Round; delay += StepTime / 4)
+            _cluster.Clock.After(delay, () => _ = _cluster.Propose(leader, range, TestBatch.Put("a", "1")));
+        _cluster.RunFor(Round);
     }
 
     private sealed class Store(IRecordStore inner, VirtualNode node, SweepPaceTests test)
