@@ -21,6 +21,8 @@ internal sealed class IncomingSnapshot : IDisposable
     private readonly long _bytesExpected;
     /// <summary>The id of the newest record of each range.</summary>
     private readonly Dictionary<RangeIncarnation, RecordId> _newest = [];
+    /// <summary>The range that has received the last record. A part sends the records of one range together.</summary>
+    private RangeStore? _filling;
     /// <summary>The received pieces of the state, or null if the state is complete.</summary>
     private List<ByteString>? _pieces;
     private long _stateBytes, _missingStateBytes;
@@ -64,7 +66,11 @@ internal sealed class IncomingSnapshot : IDisposable
         AddState(chunk);
         var holdsKeys = State.Leases.Count > 0 || State.Ranges.Any(range => range.ExpiringKeys > 0);
         foreach (var pack in chunk.Records) AddRecords(pack, holdsKeys);
-        if (chunk.Done) CheckRevisions();
+        if (chunk.Done)
+        {
+            CheckRevisions();
+            foreach (var range in _install.Store.Ranges) range.EndRestore();
+        }
         (LastChunk, LastChunkAt) = (chunk, now);
         Expected++;
         return chunk.Done;
@@ -132,9 +138,12 @@ internal sealed class IncomingSnapshot : IDisposable
             ?? throw new InvalidDataException(
                 $"a snapshot record belongs to range incarnation {pack.Incarnation}, which the snapshot's state does "
                 + "not list");
+        // Complete the previous range now, so that the remaining work of all ranges does not pile up at the end.
+        if (range != _filling) _filling?.EndRestore();
+        _filling = range;
         if (_newest.TryGetValue(id.Incarnation, out var newest)) CheckOrder(newest, id);
         var rest = pack.Record.Span;
-        range.TouchKeysOf(rest);
+        if (id.Revision > range.CompactRevision) range.TouchKeysOf(rest);
         while (true)
         {
             var record = StoredRecord.FirstOf(rest);

@@ -9,6 +9,7 @@ using KvStore.Node.Time;
 using KvStore.Node.Transport;
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 using Microsoft.Extensions.Logging;

@@ -235,10 +235,14 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// Announces that the range is only filled with <see cref="Restore"/> until the next <see cref="Publish"/>, and is
-    /// not read meanwhile. Its keys can then be indexed in sorted batches.
+    /// Announces that this new range is only filled with <see cref="Restore"/> until <see cref="EndRestore"/>, and is
+    /// neither read nor published meanwhile. Its keys can then be indexed in sorted batches. Up to the compaction
+    /// revision, each key may have only one record, or both methods throw an <see cref="InvalidDataException"/>.
     /// </summary>
-    public void BeginRestore() => _index.Tables.BeginLoad();
+    public void BeginRestore() => _index.BeginLoad();
+
+    /// <summary>Completes the index after <see cref="BeginRestore"/>.</summary>
+    public void EndRestore() => _index.EndLoad(DroppedThrough);
 
     /// <summary>
     /// Restores a record unchanged, when a snapshot is installed or a range is staged. Records must be restored in
@@ -253,8 +257,10 @@ public sealed class RangeStore : RangeReader
         Invariant.That(lineage >= 0, "a restored record belongs to the range's lineage");
         Invariant.That(id.Revision >= _written, "records are restored in order");
         _records.Uncached.Append(id, record);
-        _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(id, RecordHead.Of(parsed), lineage));
         _written = id.Revision;
+        var version = VersionSlot.Of(id, RecordHead.Of(parsed), lineage);
+        if (_index.TryLoad(parsed.Key, version, DroppedThrough)) return;
+        _index.Add(parsed.Key, _index.Find(parsed.Key), version);
         if (++_writesSinceStep < _index.Budget.StepKeys || id.Revision > DroppedThrough || id.Revision.Value == 0)
             return;
         // Move the restored keys to index pages here. The history of a received snapshot is already compacted, so its
@@ -268,7 +274,6 @@ public sealed class RangeStore : RangeReader
     public void Publish(Revision revision)
     {
         Invariant.That(revision >= Revision && revision >= _written);
-        _index.Tables.EndLoad();
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
         // If a snapshot was released, drop the compacted history that it pinned. Skip this if the range is in the

@@ -205,6 +205,7 @@ public sealed class PagedModelTests : IDisposable
         using (var snapshot = _range.Snapshot(null, SnapshotHistory.All))
             foreach (var (id, record) in snapshot.Records(Revision.Zero))
                 copy.Restore(id with { Incarnation = incarnation }, record);
+        copy.EndRestore();
         copy.Publish(_range.Revision);
         copy.Compact(_range.CompactRevision);
         _store.DropRange(_range.Incarnation);

@@ -14,7 +14,7 @@ internal sealed class FasterLogCursor(FasterRecordStore store, LogAccessor<Recor
     private const int HeaderBytes = FasterLogFiles.HeaderBytes;
     /// <summary>The largest record that the cursor reads, and the most bytes that it skips to find a record.</summary>
     private const int StepBytesMax = 2 << 10;
-    /// <summary>The first read after a seek covers one block, and each further read twice as much, up to this.</summary>
+    /// <summary>The size of the reads starts at one block after a seek, and doubles up to this limit.</summary>
     private const int ReadBytesMax = 128 << 10;
     /// <summary>
     /// A seek costs more than it saves unless this many records follow. After a shorter run, the next

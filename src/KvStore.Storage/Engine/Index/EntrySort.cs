@@ -10,7 +10,6 @@ internal static class EntrySort
 {
     private const int BytesPerMark = 7;
 
-    /// <param name="entries">Entries with distinct keys.</param>
     public static void Sort(IKeySource keys, Span<int> entries) =>
         Sort(keys, entries, new ulong[entries.Length], skip: 0);
 
@@ -23,7 +22,8 @@ internal static class EntrySort
         for (int start = 0, end; start < entries.Length; start = end)
         {
             for (end = start + 1; end < entries.Length && marks[end] == marks[start]; end++) { }
-            if (end - start > 1) Sort(keys, entries[start..end], marks[start..end], skip + BytesPerMark);
+            if (end - start > 1 && (byte)marks[start] > BytesPerMark)
+                Sort(keys, entries[start..end], marks[start..end], skip + BytesPerMark);
         }
     }
 
@@ -41,8 +41,8 @@ internal static class EntrySort
 
     /// <summary>
     /// Packs the next seven bytes of a key into an integer. The lowest byte holds the remaining length, capped at
-    /// eight. A key therefore sorts before the longer keys that it is a prefix of, and two results are equal only if
-    /// both keys have more bytes.
+    /// eight. A key therefore sorts before the longer keys that it is a prefix of, and different keys have equal
+    /// results only if both have more bytes.
     /// </summary>
     private static ulong MarkOf(ReadOnlySpan<byte> rest)
     {

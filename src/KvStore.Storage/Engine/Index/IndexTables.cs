@@ -20,8 +20,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     /// <summary>The memory of a key with one version, without the key's bytes.</summary>
     private const int BytesPerKey = BytesPerVersion + BytesPerEntry + 3 * BytesPerLeaf / (2 * Leaf.Capacity);
     /// <summary>
-    /// The number of keys that a load adds to the tree at once. Larger batches save more cache misses, but the sender of
-    /// a snapshot would have to wait for them.
+    /// The number of keys that a load adds to the tree at once. Larger batches save more cache misses, but the sender
+    /// of a snapshot would have to wait for them.
     /// </summary>
     private const int LoadBatchKeys = 16 << 10;
 

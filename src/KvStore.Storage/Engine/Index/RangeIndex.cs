@@ -42,6 +42,8 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     /// </summary>
     private volatile PagedKeys? _paged = loaded;
     private IndexSweep? _sweep;
+    /// <summary>Not null while the keys at a snapshot's compaction revision arrive.</summary>
+    private CompactedKeyLoad? _load;
     private long _writes, _writesAtStep;
 
     public KeyIndex Resident => _resident;
@@ -82,16 +84,56 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
             if (IsIdleAndOversized) ReplaceTables();
             return false;
         }
-        if (_sweep is null)
-        {
-            _resident.KeepsTombstones = true;
-            (_sweep, _writesAtStep) = (new IndexSweep(_resident, _paged ??= space.NewPages(_bounds)), _writes);
-        }
+        if (_sweep is null) (_sweep, _writesAtStep) = (new IndexSweep(_resident, OpenPages()), _writes);
         bool canWrite = _sweep.TryContinue(2 * SettledShare * (_writes - _writesAtStep));
         _writesAtStep = _writes;
         if (_sweep.IsDone) _sweep = null;
         Budget.Rebalance();
         return canWrite && IsSweepDue;
+    }
+
+    private PagedKeys OpenPages()
+    {
+        _resident.KeepsTombstones = true;
+        return _paged ??= space.NewPages(_bounds);
+    }
+
+    /// <summary>Begins to fill this empty index, which must not be read until <see cref="EndLoad"/>.</summary>
+    public void BeginLoad()
+    {
+        Tables.BeginLoad();
+        _load = new CompactedKeyLoad(Tables, Budget);
+    }
+
+    /// <summary>
+    /// Passes a version to the <see cref="CompactedKeyLoad"/>. Returns false if the caller must <see cref="Add"/> it.
+    /// </summary>
+    public bool TryLoad(ReadOnlySpan<byte> key, in VersionSlot version, Revision compacted)
+    {
+        if (_load is null || key.Length > Tables.PagedKeyBytesMax) return false;
+        if (version.Modified > compacted.Value) EndCompactedKeys(compacted);
+        else if (version.IsTombstone) EndCompactedKeys(complete: Revision.Zero);
+        if (_load is null) return false;
+        _load.Add(key, version);
+        // After a failed write, ordinary sweeps take over, because they retry.
+        if (_load.IsFull && !_load.Flush(OpenPages())) _load = null;
+        return true;
+    }
+
+    public void EndLoad(Revision compacted)
+    {
+        EndCompactedKeys(compacted);
+        Tables.EndLoad();
+    }
+
+    /// <param name="complete">The revision up to which all versions have arrived.</param>
+    private void EndCompactedKeys(Revision complete)
+    {
+        if (_load is null) return;
+        var paged = _load.IsSmall ? _paged : OpenPages();
+        if (_load.Flush(paged) && paged is not null) paged.Settled = complete;
+        _load = null;
+        Drop(complete);
     }
 
     private void ReplaceTables()
