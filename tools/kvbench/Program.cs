@@ -20,9 +20,9 @@ try
         BenchSuite.Run(new Checkout(checkout), SuiteCommand.Parse(suite), Console.Out);
         return 0;
     }
-    if (args is ["baselines", .. var selection])
+    if (args is ["lacks-baseline", .. var selection])
     {
-        Console.WriteLine(string.Join(' ', SuiteCommand.Parse(selection).DefaultBaselines));
+        Console.WriteLine(SuiteCommand.Parse(selection).LacksBaseline ? "yes" : "no");
         return 0;
     }
     if (args is ["table", var lines])

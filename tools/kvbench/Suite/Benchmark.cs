@@ -35,7 +35,7 @@ internal sealed record Benchmark(string Flags, string Summary, params Size[] Siz
     public string Usage => string.Join('\n',
     [
         $"{$"tools/bench {Flags}".Trim()}: {Summary}",
-        .. Rows.Select(row => row.Baseline is null ? row.Name : $"{row.Name} ({row.Baseline})").Chunk(7)
+        .. Rows.Select(row => row.NeedsBaseline ? $"{row.Name}*" : row.Name).Chunk(7)
             .Select((names, line) => Line(line == 0 ? "--rows" : "", string.Join(", ", names))),
         .. Sizes.Select(size => Line($"--{size.Name} {size.Full}" + (size.Quick is null ? "" : $" ({size.Quick})"),
             size.Rows.Length > 0 ? $"{size.Rows}: {size.Meaning}" : size.Meaning)),

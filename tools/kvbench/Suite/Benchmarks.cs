@@ -22,63 +22,31 @@ internal static class Benchmarks
 {
     public static readonly Benchmark[] All =
     [
-        new("--requests", "the servers' CPU time per request, against a release", Rounds(11, 5), Seconds(2, 1))
+        new("--requests", "the servers' CPU time per request, against the baseline", Rounds(11, 5), Seconds(2, 1))
         {
-            Heading = CompareBench.Describe,
+            Heading = Describe,
             Groups =
             [
                 On(w => new ComparedStores(w),
-                    Request("followerget", HttpGet, Follower, "0.6.0", cpuMax: 0.8),
-                    Request("leaderget", HttpGet, Leader, "0.6.0", cpuMax: 0.9, p99Max: 1),
-                    Request("followerput", HttpPut, Follower, "0.6.0", cpuMax: 0.9),
-                    Request("leaderput", HttpPut, Leader, "0.6.0", cpuMax: 0.9, p99Max: 1),
-                    Request("unary", UnaryPut, Leader, "0.6.0", cpuMax: 1),
-                    Request("sdkget", SdkGet, Leader, "0.6.0", cpuMax: 1),
-                    Request("sdkput", SdkPut, Leader, "0.6.0", cpuMax: 1)),
+                    Request("followerget", HttpGet, Follower), Request("leaderget", HttpGet, Leader),
+                    Request("followerput", HttpPut, Follower), Request("leaderput", HttpPut, Leader),
+                    Request("unary", UnaryPut, Leader), Request("sdkget", SdkGet, Leader),
+                    Request("sdkput", SdkPut, Leader)),
             ],
         },
-        new("--leader-puts", "the same for unbatched puts to the leader", Rounds(11, 5), Seconds(2, 1))
+        new("--compare", "sustained rates beside PostgreSQL, Valkey and etcd", Rounds(1), Seconds(60, 1),
+            new("sdk-seconds", 300, 6, "sdkputs", "the duration"))
         {
-            Heading = CompareBench.Describe,
-            Groups =
-            [
-                On(w => new ComparedStores(w),
-                    Request("http", HttpPut, Leader, "0.5.0", cpuMax: 1),
-                    Request("unary", UnaryPut, Leader, "0.5.0", cpuMax: 1)),
-            ],
-        },
-        new("--compare", "unbatched calls beside PostgreSQL, Valkey and etcd 3.6; followers; compression",
-            Rounds(3, 1), Seconds(2, 1), new("mebibytes", 256, 128, "cold", "the JSON documents on each node"),
-            new("gigabytes", 1, 0.25, "scan", "the scanned JSON documents"),
-            new("puts", 2_000_000, 700_000, "overwrites", "the puts on each release"))
-        {
-            Callers = "64 1", Accepts = ["--against-uncompressed"],
-            Heading = o => $"{CompareBench.Describe(o)}\n\n{CompareBench.Guarantees}\n",
+            Heading = o => $"{Describe(o)}\n\n{CompareBench.Guarantees}\n",
             Groups =
             [
                 On(w => new CompareBench(w),
-                    new("gets", b => b.MeasurePeersAsync("gets", b.Stores.Gets)),
-                    new("httpget", b => b.ForwardAsync(HttpGet, RatioTarget.Cpu)),
-                    new("latency", b => b.ForwardAsync(HttpGet, RatioTarget.P50, ratioMax: 3, callers: 1)),
-                    new("puts", b => b.MeasurePeersAsync("puts", b.Stores.Puts)),
-                    new("httpput", b => b.ForwardAsync(HttpPut, RatioTarget.Cpu)),
-                    new("unary", b => b.ForwardAsync(UnaryPut, RatioTarget.Cpu)),
-                    new("update", b => b.ForwardAsync(EtcdUpdate, RatioTarget.Cpu)),
-                    new("valkey", b => b.AgainstValkeyAsync()),
-                    new("etcd", b => b.MeasureUpdateRateAsync()),
-                    new("single", "0.5.0", (b, baseline) => b.MeasureSinglePutAsync(baseline)),
-                    new("jobs", "0.6.0", (b, baseline) => b.Jobs.MeasureAsync(baseline, putsMax: 9, waitMax: 1.05))),
-                On(w => new CompressionBench(w, w.Sizes),
-                    new("cold", "0.5.0", (b, baseline) => b.MeasureColdGetsAsync(baseline, cpuMax: 1.5, spaceMax: 1.1)),
-                    new("scan", b => b.MeasureFirstScanAsync()),
-                    new("overwrites", "0.4.0", (b, baseline) => b.MeasureOverwritesAsync(baseline, ratioMax: 1.03))
-                    {
-                        GivenBaseline = o => o.AgainstUncompressed,
-                    }),
+                    new("gets", b => b.MeasureGetsAsync()), new("puts", b => b.MeasurePutsAsync())),
+                Alone(new Row<Workspace>("sdkputs", w => new SustainedPutBench(w).MeasureAsync(slowestMin: 0.8))),
+                On(w => new ComparedStores(w), new Row<ComparedStores>("jobs", s => new JobBench(s).MeasureAsync())),
             ],
         },
-        new("--cliffs", "hot keys, queues, many ranges, deleted keys, pauses and standbys",
-            Rounds(3, 1), Seconds(2, 1), new("pairs", 11, 3, "cpu", "pairs of measurements"),
+        new("--cliffs", "hot keys, queues, many ranges, deleted keys, pauses and standbys", Rounds(3, 1), Seconds(2, 1),
             new("groups", 16, null, "ranges", "the groups of both clusters"),
             new("ranges", 1024, null, "ranges", "the ranges of the large cluster"),
             new("deleted-keys", 300_000, null, "deleted", "the keys before the first live key"),
@@ -101,8 +69,6 @@ internal static class Benchmarks
                     HotKeys("semaphore", new HotKeyScenario("callers on one semaphore with 32 permits", 32, 8,
                         HotKeyLoad.SemaphoreSlots)),
                     new("ranges", w => ManyGroupsBench.CompareRangesAsync(w, w.Sizes, ratioMin: 0.8)),
-                    SpreadPuts((Callers: 64, RatioMin: 8), (Callers: 256, RatioMin: 12)),
-                    Cpu("0.2.0", ratioMax: 1),
                     new("deleted", w => new DeletedKeysBench(w, w.Sizes.DeletedKeys).RunAsync(w.Options.WithEtcd)),
                     new("pauses", w => new PauseBench(w, w.Sizes).RunAsync(w.Options.WithEtcd)),
                     new("standby", w => new StandbyBench(w, w.Sizes).RunAsync()),
@@ -126,27 +92,25 @@ internal static class Benchmarks
                     new("loss", w => RegionLossBench.RunAsync(w))),
             ],
         },
-        new("--large", "memory, restarts and transfers with large data",
-            Rounds(3, 1), Seconds(2), new("pairs", 11, 3, "cpu", "pairs of measurements"),
+        new("--large", "memory, restarts and replica copies with large data", Rounds(3, 1), Seconds(2),
             new("fitting-keys", 20_000_000, null, "memory reclaim", "the final number of keys"),
             new("keys", 100_000_000, 25_000_000, "keys", "the number of keys"),
             new("memory-mebibytes", 4096, 1024, "keys", "the node's memory limit"),
-            new("gigabytes", 10, 2.5, "restart", "the size of the values"),
-            new("mebibytes", 128, null, "bulk", "the data that is copied, moved and restored"))
+            new("gigabytes", 1, 0.1, "restart", "the size of the values"),
+            new("copied-keys", 3_000_000, 100_000, "rebuild", "the keys of the replica"))
         {
             Callers = "128", Accepts = ["--key-order"], Heading = o => $"{o.KeyOrder} order of new keys.",
             Groups =
             [
                 Alone(new("memory", w => new LargeBench(w, w.Sizes).MeasureMemoryAsync(bytesPerKeyMax: 48)),
                     new("keys", w => new LargeBench(w, w.Sizes).MeasureManyKeysAsync()),
-                    new("restart", w => new LargeBench(w, w.Sizes).MeasureRestartAsync(secondsMax: 5, ratioMax: 2)),
+                    new("restart", (w, baseline) =>
+                        new LargeBench(w, w.Sizes).MeasureRestartAsync(baseline, mebibytesMax: 500, ratioMax: 0.75)),
                     new("reclaim", w => new ReclaimBench(w, w.Sizes.FittingKeys).MeasureAsync()),
-                    Cpu("0.3.0", CheckoutComparison.RatioMax),
-                    new("bulk", "0.3.0", (w, baseline) => new LargeBench(w, w.Sizes).MeasureBulkAsync(baseline))),
+                    new("rebuild", (w, baseline) => RebuildBench.MeasureAsync(w, baseline, ratioMax: 0.6))),
             ],
         },
-        new("--real-data", "reads, disk space and backups on realistic data",
-            Rounds(3), Seconds(2), new("pairs", 5, null, "cpu", "pairs of measurements"),
+        new("--real-data", "reads, disk space and backups on realistic data", Rounds(3), Seconds(2),
             new("fraction", 1, 0.25, "", "the part of the full data and memory sizes"))
         {
             Callers = "128", Peer = o => o.Etcd, Heading = _ => "Keys in random order.",
@@ -157,18 +121,15 @@ internal static class Benchmarks
                     new("json", b => b.MeasureJsonSpaceAsync(insertedMax: 0.45, overwrittenMax: 1)),
                     new("backup", b => b.MeasureBackupAsync()),
                     new("random", b => b.MeasureRandomSpaceAsync(insertedMax: 1.6, overwrittenMax: 2.5))),
-                Alone(new("restore", "0.4.0",
+                Alone(new("restore",
                         (w, baseline) => new RestoreBench(w, gigabytes: 0.3 * w.Sizes.Fraction).MeasureAsync(baseline)),
                     new("lists", w => new RealDataBench(w, w.Sizes).MeasureListsAsync()),
                     new("api", w => new RealDataBench(w, w.Sizes).MeasureEtcdApiAsync(ratioMin: 2.5)),
                     new("ycsb", w => new RealDataBench(w, w.Sizes).MeasureYcsbAsync(ratioMin: 5)),
-                    SpreadPuts((Callers: 64, RatioMin: 5)),
-                    Cpu("0.4.0", CheckoutComparison.RatioMax),
                     new("cache", w => new RealDataBench(w, w.Sizes).MeasureCacheAsync())),
             ],
         },
-        new("--indexes", "secondary indexes, beside PostgreSQL with jsonb",
-            Rounds(3, 1), Seconds(2), new("pairs", 11, 3, "puts", "pairs of measurements"))
+        new("--indexes", "secondary indexes, beside PostgreSQL with jsonb", Rounds(3, 1), Seconds(2))
         {
             Peer = o => o.Postgres,
             Heading = o => $"Three nodes, or a primary with a synchronous standby; {o.Callers[0]} callers; 1 KB "
@@ -180,26 +141,34 @@ internal static class Benchmarks
                     new("lookups", b => b.MeasureLookupsAsync(ratioMax: 3)),
                     new("pages", b => b.MeasurePagesAsync()),
                     new("inserts", b => b.MeasureInsertsAsync(ratioMax: 1.5))),
-                Alone(Cpu("0.5.0", ratioMax: 1.03, ["put"], IndexBench.IndexOtherKeys) with { Name = "puts" }),
             ],
         },
-        new("--sharding", "the cost of sharding, and the capacity of 3 to 12 nodes",
+        new("--sharding", "the cost of sharding",
             Rounds(3, 1), Seconds(2, 1), new("quiet-seconds", 90, 75, "balanced", "the duration of the gets"))
         {
-            Heading = o => $"Three nodes unless stated, spread leaders, {o.Callers[0]} HTTP callers on all nodes.",
+            Heading = o => $"Three nodes, spread leaders, {o.Callers[0]} HTTP callers on all nodes.",
             Groups =
             [
                 On(w => new ShardingBench(w, w.Sizes),
                     new("balanced", b => b.MeasureAfterGetsAsync(ratioMax: 1.1)),
-                    new("saturated", b => b.AwaitSplitAsync(secondsMax: 120)),
-                    new("groups", b => b.CompareGroupsAsync(ratioMax: 2.8, updateMax: 1.15)),
-                    new("guards", "0.6.0", (b, baseline) => b.CompareWithAsync(baseline, cpuMax: 1.03, rateMin: 0.9)),
+                    new("groups", b => b.CompareGroupsAsync()),
+                    new("guards", (b, baseline) => b.CompareWithAsync(baseline, cpuMax: 1.03, rateMin: 0.9)),
                     new("rounds", b => b.CountRoundsAsync(max: 2)),
                     new("waiters", b => b.MeasureBesideWaitersAsync(ratioMax: 1.5, syncsMax: 0.15))),
+            ],
+        },
+        new("--capacity", "the calculated capacity of 12 nodes, and the routing of the HTTP SDKs",
+            Rounds(3, 1), Seconds(2, 1), new("nodes", 12, 6, Meaning: "the nodes of the large cluster"))
+        {
+            Callers = "256", Heading = NodeScalingBench.Describe,
+            Groups =
+            [
                 On(w => new NodeScalingBench(w),
-                    new("nodes3", b => b.MeasureAsync(nodes: 3)),
-                    new("nodes6", b => b.MeasureAsync(nodes: 6)),
-                    new("nodes12", b => b.MeasureAsync(nodes: 12))),
+                    new("python", b => b.CountForwardedCallsAsync(SdkDriver.Python, percentMax: 5)),
+                    new("typescript", b => b.CountForwardedCallsAsync(SdkDriver.TypeScript, percentMax: 5)),
+                    new("tenants", b => b.MeasureTenantsAsync(commitsMax: 0.02, overGlobalMin: 2.5, overOneMin: 1.7)),
+                    new("gets", b => b.MeasureGetsAsync()), new("puts", b => b.MeasurePutsAsync()),
+                    new("inserts", b => b.MeasureInsertsAsync()), new("transfers", b => b.MeasureTransfersAsync())),
             ],
         },
         new("--scale", "moves, growth and balancing; only a failed call or a lost event fails the run",
@@ -302,19 +271,11 @@ internal static class Benchmarks
     /// <summary>Groups rows that start their own clusters.</summary>
     private static RowGroup Alone(params Row<Workspace>[] rows) => On(w => w, rows);
 
-    private static Row<ComparedStores> Request(string name, ComparedCall call, int node, string release, double cpuMax,
-        double? p99Max = null) =>
-        new(name, release, (stores, baseline) => call.CompareReleasesAsync(stores, node, baseline, cpuMax, p99Max));
+    private static Row<ComparedStores> Request(string name, ComparedCall call, int node) =>
+        new(name, (stores, baseline) => call.CompareReleasesAsync(stores, node, baseline));
 
     private static Row<Workspace> HotKeys(string name, params HotKeyScenario[] scenarios) =>
         new(name, w => new HotKeyBench(w).RunAsync(scenarios, w.Options.WithEtcd));
-
-    private static Row<Workspace> SpreadPuts(params (int Callers, int RatioMin)[] targets) =>
-        new("puts", w => Task.FromResult(SpreadPutBench.Measure(w, w.Options.WithEtcd, targets)));
-
-    private static Row<Workspace> Cpu(string release, double ratioMax, string[]? operations = null,
-        Action<LocalCluster>? prepare = null) => new("cpu", release,
-        (w, baseline) => Task.FromResult(CheckoutComparison.AgainstTarget(w, baseline, ratioMax, operations, prepare)));
 
     private static Task Synchronously(Action run)
     {

@@ -19,13 +19,6 @@ internal sealed record Checkout(string Root)
 
     public string DotNextPeer => Path.Combine(Root, "tools/dotnextpeer/bin/Release/net10.0/dotnextpeer");
 
-    public static string NameOf(Checkout? baseline) => baseline?.Name ?? "the baseline";
-
-    /// <summary>Returns a release that <c>tools/bench</c> has built for this checkout, or null.</summary>
-    public Checkout? FindRelease(string? version) => version is not null
-        && new Checkout($"{Root}/artifacts/baselines/{version}") is var release && File.Exists(release.Server)
-        ? release : null;
-
     private string Program(string folder, string project, string name) => UsesSolution
         ? Path.Combine(Root, folder, project, "bin/Release/net10.0", name)
         : Path.Combine(Root, "artifacts", project, name);

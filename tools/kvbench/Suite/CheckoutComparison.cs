@@ -11,10 +11,6 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     public const double RatioMax = 1.05;
     private readonly SuiteOptions _options = workspace.Options;
 
-    private string[]? Operations { get; init; }
-
-    private Action<LocalCluster>? Prepare { get; init; }
-
     /// <summary>Microseconds of CPU time per operation.</summary>
     private readonly record struct Cost(double Nodes, double Client)
     {
@@ -35,32 +31,13 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
                 + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
     }
 
-    /// <summary>
-    /// Compares this checkout's CPU time with a baseline, as rows of a <see cref="TargetTable"/>.
-    /// </summary>
-    /// <param name="operations">The operations to measure, or null for puts and gets.</param>
-    /// <param name="prepare">Changes this checkout's cluster before the first measurement.</param>
-    public static List<TargetResult> AgainstTarget(Workspace workspace, Checkout? other, double ratioMax,
-        string[]? operations, Action<LocalCluster>? prepare)
-    {
-        var target = $"at most {ratioMax:N2} times";
-        if (other is null)
-            return [new("CPU time per operation", "not measured without --against", null, target, null)];
-        using var paired = workspace.With(workspace.Options with { Rounds = workspace.Sizes.Pairs });
-        var comparison = new CheckoutComparison(paired, other) { Operations = operations, Prepare = prepare };
-        return comparison.Compare(Console.Error).ConvertAll(load =>
-            new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
-                $"{load.Ratio:N2} times that of {other.Name}", null, target, load.Ratio <= ratioMax));
-    }
-
     /// <summary>Prints the table, and returns each load's CPU time as a multiple of the other checkout's.</summary>
     private List<(string Name, double Ratio)> Compare(TextWriter output)
     {
         using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         using var otherCluster = LocalCluster.Start(workspace, other, _options.SecondPort);
-        Prepare?.Invoke(ourCluster);
         var loads = (from target in (string[])["session", "unary"]
-                     from operation in Operations ?? ["put", "get"]
+                     from operation in (string[])["put", "get"]
                      from callers in _options.Callers
                      select new Load(target, operation, callers)).ToList();
         List<(Load Load, Cost Ours, Cost Other)> results = [];

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite;
@@ -89,6 +90,20 @@ internal sealed class LocalCluster : IServers, IDisposable
     public string[] Target(string target) => [.. this.TargetArguments(target), .. LoadArguments];
 
     public Task<KvClient> ConnectAsync() => KvClient.ConnectAsync(Endpoints, _clientOptions);
+
+    /// <summary>
+    /// Describes the key exchange of a secure cluster, which dominates the cost of a connection and depends on the
+    /// machine's OpenSSL configuration. .NET uses the same configuration, but does not report the choice.
+    /// </summary>
+    public string FindKeyExchange()
+    {
+        // Another OpenSSL on the PATH, such as conda's, has its own configuration.
+        const string Script = "PATH=/usr/bin:$PATH openssl s_client -brief \"$@\" </dev/null";
+        var (_, _, log) = new Command("sh", "-c", Script, "sh", "-connect", Endpoints[0], "-CAfile",
+            Certificates.Authority, "-cert", Certificates.Client, "-key", Certificates.ClientKey).TryRun();
+        return Regex.Match(log, "(?:Temp Key|TLS1.3 group): (.+)") is { Success: true } found
+            ? $"the key exchange {found.Groups[1]}" : "a key exchange that the openssl program did not report";
+    }
 
     public void Local(params object[] arguments)
     {

@@ -12,18 +12,23 @@ internal static class NodeMetrics
     /// unparsed text.
     /// </summary>
     public static async Task<IEnumerable<(string Labels, double Value)>> ReadAsync(Workspace workspace, int nodes,
-        string metric, int? basePort = null)
+        string metric, int? basePort = null) => (await ReadAllAsync(workspace, nodes, basePort))[metric];
+
+    /// <summary>Like <see cref="ReadAsync"/>, but returns all metrics by their names.</summary>
+    public static async Task<ILookup<string, (string Labels, double Value)>> ReadAllAsync(Workspace workspace,
+        int nodes, int? basePort = null)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        var endpoints =
-            Workspace.Endpoints((basePort ?? workspace.Options.BasePort) + HttpPortOffset).Split(',').Take(nodes);
         var pages = await Task.WhenAll(
-            endpoints.Select(endpoint => http.GetStringAsync($"http://{endpoint}/metrics", workspace.Interrupted)));
-        return
+            from port in Enumerable.Range((basePort ?? workspace.Options.BasePort) + HttpPortOffset, nodes)
+            select http.GetStringAsync($"http://127.0.0.1:{port}/metrics", workspace.Interrupted));
+        return (
             from line in pages.SelectMany(page => page.Split('\n'))
-            where line.Split('{', ' ')[0] == metric
+            where line.StartsWith("kvstore_", StringComparison.Ordinal)
+            let name = line.Split('{', ' ')[0]
             let end = line.LastIndexOf(' ')
-            select (line[metric.Length..end], double.Parse(line.AsSpan(end), CultureInfo.InvariantCulture));
+            select (name, (line[name.Length..end], double.Parse(line.AsSpan(end), CultureInfo.InvariantCulture))))
+            .ToLookup(series => series.name, series => series.Item2);
     }
 
     /// <summary>Sums all series of a metric over the first <paramref name="nodes"/> nodes.</summary>

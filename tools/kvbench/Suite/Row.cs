@@ -1,30 +1,30 @@
 namespace KvStore.Bench.Suite;
 
 /// <summary>A measurement that <c>--rows</c> can select.</summary>
-/// <param name="Baseline">The release with which the row compares by default, or null if it needs none.</param>
-internal abstract record Row(string Name, string? Baseline)
+internal abstract record Row(string Name, bool NeedsBaseline)
 {
-    /// <summary>Returns the checkout with which the command line replaces the default baseline, or null.</summary>
-    public Func<SuiteOptions, Checkout?> GivenBaseline { get; init; } = options => options.Against;
-
     public abstract Task<List<TargetResult>> MeasureAsync(object setup, Checkout? baseline);
 }
 
-/// <param name="Load">Runs the load and judges it. The baseline is null if it has not been built.</param>
-internal sealed record Row<TSetup>(string Name, string? Baseline,
-    Func<TSetup, Checkout?, Task<List<TargetResult>>> Load) : Row(Name, Baseline)
+/// <param name="Load">Runs the load and judges it. The baseline is null only if the row does not need it.</param>
+internal sealed record Row<TSetup>(string Name, bool NeedsBaseline,
+    Func<TSetup, Checkout?, Task<List<TargetResult>>> Load) : Row(Name, NeedsBaseline)
 {
-    public Row(string name, string baseline, Func<TSetup, Checkout?, Task<TargetResult>> load)
-        : this(name, baseline, Load: async (setup, other) => [await load(setup, other)]) { }
+    public Row(string name, Func<TSetup, Checkout, Task<List<TargetResult>>> load)
+        : this(name, NeedsBaseline: true, (setup, baseline) => load(setup, baseline!)) { }
+
+    public Row(string name, Func<TSetup, Checkout, Task<TargetResult>> load)
+        : this(name, NeedsBaseline: true, async (setup, baseline) => [await load(setup, baseline!)]) { }
 
     public Row(string name, Func<TSetup, Task<List<TargetResult>>> load)
-        : this(name, null, Load: (setup, _) => load(setup)) { }
+        : this(name, NeedsBaseline: false, (setup, _) => load(setup)) { }
 
     public Row(string name, Func<TSetup, Task<TargetResult>> load)
-        : this(name, null, Load: async (setup, _) => [await load(setup)]) { }
+        : this(name, NeedsBaseline: false, async (setup, _) => [await load(setup)]) { }
 
     public override Task<List<TargetResult>> MeasureAsync(object setup, Checkout? baseline) =>
-        Load((TSetup)setup, baseline);
+        NeedsBaseline && baseline is null ? throw new BenchException("This row needs --against.")
+            : Load((TSetup)setup, baseline);
 }
 
 /// <summary>Rows that share a setup, which is created only if one of them is selected.</summary>

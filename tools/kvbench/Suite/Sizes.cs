@@ -8,13 +8,13 @@ internal sealed class Sizes(Dictionary<string, double> values)
 {
     public int Rounds => (int)values["rounds"];
     public double Seconds => values["seconds"];
-    public int Pairs => (int)values["pairs"];
+    public int Nodes => (int)values["nodes"];
     public int Groups => (int)values["groups"];
     public int Ranges => (int)values["ranges"];
     public int Keys => (int)values["keys"];
     public int FittingKeys => (int)values["fitting-keys"];
     public int DeletedKeys => (int)values["deleted-keys"];
-    public int Puts => (int)values["puts"];
+    public int CopiedKeys => (int)values["copied-keys"];
     public int Rate => (int)values["rate"];
     public int Moves => (int)values["moves"];
     public int Mebibytes => (int)values["mebibytes"];
@@ -23,6 +23,7 @@ internal sealed class Sizes(Dictionary<string, double> values)
     public double Gigabytes => values["gigabytes"];
     public double Fraction => values["fraction"];
     public double PauseSeconds => values["pause-seconds"];
+    public double SdkSeconds => values["sdk-seconds"];
     public double JitterSeconds => values["jitter-seconds"];
     public TimeSpan QuietTime => TimeSpan.FromSeconds(values["quiet-seconds"]);
 
@@ -46,12 +47,14 @@ internal sealed record Size(string Name, double Full, double? Quick = null, stri
         return Name switch
         {
             "seconds" or "pause-seconds" or "jitter-seconds" or "quiet-seconds" => Between(0.1, 86_400),
+            "sdk-seconds" => Between(3, 86_400),
+            "nodes" => Between(3, 18),
             "gigabytes" => Between(0.001, 1000),
             "fraction" => Between(0.001, 1),
             "groups" => Between(5, 64),
             "ranges" => Between(70, 1024),
-            "keys" => Between(1000, 100_000_000),
-            "fitting-keys" or "puts" => Between(1000, 1_000_000_000),
+            "keys" or "copied-keys" => Between(1000, 100_000_000),
+            "fitting-keys" => Between(1000, 1_000_000_000),
             "deleted-keys" => Between(1, 10_000_000),
             "memory-mebibytes" => Between(256, 1 << 20),
             "mebibytes" or "range-mebibytes" => Between(1, 4096),

@@ -13,7 +13,7 @@ internal static class SuiteCommand
     private static readonly ToolCommand Line = new("bench", """
         Starts new clusters on this machine, measures them in turn, and prints the medians of --rounds measurements
         of --seconds each. A benchmark with rows exits with code 1 if a target is missed. The benchmarks are listed
-        below with their defaults. Parentheses give a row's baseline, and a size with --quick.
+        below with their defaults. Parentheses give a size with --quick. A row with a star compares with the baseline.
         """);
 
     private static readonly Option<string?>
@@ -22,8 +22,8 @@ internal static class SuiteCommand
         Valkey = Line.Text("--valkey", "The valkey-server program (default the PATH, or installed by --compare)"),
         Postgres = Line.Text("--postgres", "The directory of PostgreSQL's programs, with the same default"),
         Rows = Line.Text("--rows", "The rows to measure, separated by commas or spaces (default all)"),
-        Against = Line.Text("--against", "The baseline: a release, a commit or the directory of a checkout"),
-        Uncompressed = Line.Text("--against-uncompressed", "The baseline of the row overwrites"),
+        Against = Line.Text("--against",
+            "The baseline: a release, a commit or the directory of a checkout (default the previous release)"),
         Api = Line.Choice<string?>("--api", null, ["etcd", "http"], "etcd or http"),
         Peer = Line.Choice<string?>("--peer", null, ["dotnext"],
             "dotnext also measures DotNext.Net.Cluster, which acknowledges a put before followers have synced it"),
@@ -68,7 +68,7 @@ internal static class SuiteCommand
         var given = sizeOptions.ToDictionary(each => each.Size.Name, each => each.Read(parsed));
         var sizes = new Sizes(benchmark.Sizes.ToDictionary(size => size.Name,
             size => given[size.Name] ?? (parsed.GetValue(Quick) ? size.Quick : null) ?? size.Full));
-        var (against, isAlone) = (CheckoutAt(Against), parsed.GetValue(OursOnly));
+        var (against, isAlone) = (CheckoutAt(parsed.GetValue(Against)), parsed.GetValue(OursOnly));
         var isPaired = against is not null && benchmark.Groups.Length == 0;
         return new SuiteOptions(benchmark, SelectRows(benchmark, parsed.GetValue(Rows)), sizes)
         {
@@ -78,7 +78,7 @@ internal static class SuiteCommand
             Keys = given.TryGetValue("keys", out var keys) ? (int?)keys ?? KeysDefault : parsed.GetValue(Keys),
             Clients = parsed.GetValue(Clients), BasePort = parsed.GetValue(BasePort), KeyOrder = parsed.GetValue(Order),
             Leaders = parsed.GetValue(Leaders) ?? benchmark.Leaders, WithDotNext = parsed.GetValue(Peer) is not null,
-            Against = against, AgainstUncompressed = CheckoutAt(Uncompressed),
+            Against = against,
             Etcd = new("etcd", "etcd", parsed.GetValue(Etcd), "etcd", "one of etcd's releases", isAlone),
             Valkey = new("Valkey", "valkey", parsed.GetValue(Valkey), "valkey-server", "conda-forge's valkey-server",
                 isAlone),
@@ -88,9 +88,9 @@ internal static class SuiteCommand
                 parsed.GetValue(RateMax) ?? YcsbOptions.RateLimit, parsed.GetValue(Chart)),
         };
 
-        Checkout? CheckoutAt(Option<string?> option) => parsed.GetValue(option) is not { } root ? null
+        static Checkout? CheckoutAt(string? root) => root is null ? null
             : Directory.Exists(root) ? new(Path.GetFullPath(root))
-            : throw new UsageException($"{option.Name} {root}: there is no such directory");
+            : throw new UsageException($"--against {root}: there is no such directory");
     }
 
     private static Option[] OptionsOf(Benchmark benchmark) =>
@@ -98,7 +98,7 @@ internal static class SuiteCommand
         Callers, Keys, Clients, Leaders, BasePort, OursOnly, Etcd, Valkey, Postgres,
         .. benchmark.Flags.Length == 0 ? [Api] : (Option[])[],
         .. benchmark.Rows.Any() ? [Rows, Quick] : (Option[])[],
-        .. benchmark.Rows.Any(row => row.Baseline is not null) ? [Against] : (Option[])[],
+        .. benchmark.Rows.Any(row => row.NeedsBaseline) ? [Against] : (Option[])[],
         .. from name in benchmark.Flags.Split(' ').Concat(benchmark.Accepts)
            where name.StartsWith('-')
            select Line.Options.FirstOrDefault(option => option.Name == name)

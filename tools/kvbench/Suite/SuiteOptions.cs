@@ -16,7 +16,6 @@ internal sealed record SuiteOptions(Benchmark Benchmark, Row[] Rows, Sizes Sizes
     public int Clients { get; init; }
     public LeaderPlacement Leaders { get; init; }
     public Checkout? Against { get; init; }
-    public Checkout? AgainstUncompressed { get; init; }
     public required PeerProgram Etcd { get; init; }
     public required PeerProgram Valkey { get; init; }
     public required PeerProgram Postgres { get; init; }
@@ -39,7 +38,6 @@ internal sealed record SuiteOptions(Benchmark Benchmark, Row[] Rows, Sizes Sizes
 
     public bool WithEtcd => Etcd.Version is not null;
 
-    /// <summary>The releases that <c>tools/bench</c> must build for the selected rows.</summary>
-    public IEnumerable<string> DefaultBaselines =>
-        Rows.Where(row => row.GivenBaseline(this) is null).Select(row => row.Baseline).OfType<string>().Distinct();
+    /// <summary>Whether <c>tools/bench</c> must supply the previous release as the baseline.</summary>
+    public bool LacksBaseline => Against is null && Rows.Any(row => row.NeedsBaseline);
 }

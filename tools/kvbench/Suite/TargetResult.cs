@@ -11,6 +11,8 @@ internal sealed record TargetResult(string Load, string Measured, string? Etcd, 
     /// <summary>The first failed call, lost event or repeated event, or null.</summary>
     public string? Fault { get; init; }
 
+    public static TargetResult WithoutTarget(string load, string measured) => new(load, measured, "none", null);
+
     public static TargetResult Failed(string load, Exception cause) =>
         new(load, "nothing", "", false) { Fault = cause.Message };
 }

@@ -16,7 +16,8 @@ internal static class TargetTable
         var peer = benchmark.Peer(options);
         var heading = $"{Environment.ProcessorCount} cores for servers and clients"
             + (peer is null ? "" : $", {peer.Version ?? $"no {peer.Name}"}")
-            + $"; medians of {options.Rounds} rounds of {options.Seconds} s. {benchmark.Heading(options)}";
+            + (options.Rounds == 1 ? "; one round" : $"; medians of {options.Rounds} rounds")
+            + $" of {options.Seconds} s. {benchmark.Heading(options)}";
         if (string.Join(", ", options.Sizes.Reductions(benchmark, options.Rows)) is { Length: > 0 } reduced)
             heading += $"\nThis run is reduced: {reduced}.";
         List<TargetResult> results = [];
@@ -57,8 +58,7 @@ internal static class TargetTable
         List<TargetResult> results;
         try
         {
-            results = await row.MeasureAsync(setup,
-                row.GivenBaseline(workspace.Options) ?? workspace.Checkout.FindRelease(row.Baseline));
+            results = await row.MeasureAsync(setup, workspace.Options.Against);
         }
         catch (Exception e)
         {

@@ -1,14 +1,8 @@
-using System.Text.Json.Nodes;
-
 namespace KvStore.Bench.Suite;
 
 /// <summary>The rate of a load, and the CPU time of all servers per operation.</summary>
 internal sealed record Throughput(double PerSecond, double ServerMicroseconds)
 {
-    /// <summary>Reads the report of a <c>kvbench</c> process that was given <c>--server-pids</c>.</summary>
-    public static Throughput Of(JsonNode report) =>
-        new((double)report["ops_per_second"]!, (double)report[BenchReport.ServerCpuField]!);
-
     public static Throughput Median(IReadOnlyCollection<Throughput> rounds) => new(
         BenchTable.Median(rounds.Select(round => round.PerSecond)),
         BenchTable.Median(rounds.Select(round => round.ServerMicroseconds)));

@@ -21,7 +21,7 @@ internal sealed class TlsComparison(Workspace workspace)
                 BenchTable.SecurePhase);
         }
         output.WriteLine($"{Environment.ProcessorCount} cores; medians of {options.Rounds} rounds of "
-            + $"{options.Seconds} s; clients and servers on the same machine.\n");
+            + $"{options.Seconds} s; clients and servers on the same machine; TLS with {secure.FindKeyExchange()}.\n");
         _measurements.Table.Write(output);
         output.WriteLine("\n| connect at once | clients | failed | half done, ms | all done, ms "
             + "| CPU time of clients, ms | of nodes, ms |\n|---|---|---|---|---|---|---|");

@@ -5,7 +5,6 @@ using Google.Protobuf;
 using Grpc.Net.Client;
 using KvStore.Bench.Data;
 using KvStore.Bench.Stores;
-using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.HttpApi;
 using KvStore.Protocol.V1;
 
@@ -13,12 +12,13 @@ namespace KvStore.Bench.Suite.Comparisons;
 
 /// <summary>
 /// Starts and fills each cluster when a row first needs it, and keeps it for the later rows. Every caller has its own
-/// connection to each node that it uses. KvStore's first node leads all groups.
+/// connection to each node that it uses.
 /// </summary>
-internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
+/// <param name="letters">The first letters of the keys, which select their ranges in a new KvStore cluster.</param>
+internal sealed class ComparedStores(Workspace workspace, string letters = RecordSet.FourRanges) : IAsyncDisposable
 {
     public const int Leader = 0, Follower = 1;
-    private const int Nodes = 3, PortsPerCluster = 10, ConnectAttemptsMax = 100;
+    private const int Nodes = 3, ConnectAttemptsMax = 100;
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Random values of 100 bytes.</summary>
@@ -27,16 +27,14 @@ internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
 
     private readonly SuiteOptions _options = workspace.Options;
 
-    /// <summary>Keys of 16 bytes, whose first letters spread them over the four initial ranges.</summary>
+    /// <summary>Keys of 16 bytes.</summary>
     private readonly string[] _keys = [.. Enumerable.Range(0, workspace.Options.Keys)
-        .Select(i => "bjpv"[i % 4] + i.ToString("D15", CultureInfo.InvariantCulture))];
+        .Select(i => letters[i % letters.Length] + i.ToString("D15", CultureInfo.InvariantCulture))];
 
     private readonly Resources _opened = new();
-    private readonly Dictionary<IServers, ObjectStore> _objects = [];
     private readonly Dictionary<Checkout, Task<ComparedStore>> _releases = [];
     private readonly Dictionary<IServers, List<SdkStore>> _sdks = [];
-    private int _baselines;
-    private Task<ComparedStore>? _etcd, _postgres, _valkey;
+    private Task<ComparedStore>? _unconfigured, _etcd, _postgres, _valkey;
 
     public Workspace Workspace => workspace;
 
@@ -44,15 +42,23 @@ internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
 
     private HttpStore Http => field ??= Open(new HttpStore());
 
+    public static string Describe(SuiteOptions options) =>
+        $"Three servers; {options.Callers.Max()} callers with their own connections and {options.Keys:N0} keys unless "
+        + "stated; 16 B keys, 100 B values. CPU time includes the background work that follows a load.";
+
     public MeasuredLoad Gets(ComparedStore store) => new(store.Servers, caller => store.Get(caller, Any(_keys)));
 
     public MeasuredLoad Puts(ComparedStore store) =>
         new(store.Servers, caller => store.Put(caller, Any(_keys), Any(Values)));
 
-    /// <summary>Returns get and put calls that use KvStore's HTTP API.</summary>
-    /// <param name="node">The node that receives the calls, or null for a random node per call.</param>
+    /// <summary>Returns HTTP calls to all nodes of a KvStore cluster with default settings.</summary>
+    public Task<ComparedStore> UnconfiguredAsync() => _unconfigured ??= Task.Run(() =>
+        FillAsync(HttpOf(Open(LocalCluster.StartWith(workspace, _options.BasePort, [])), node: null)));
+
+    /// <summary>Returns HTTP calls to a KvStore cluster without balancing, whose first node leads all groups.</summary>
+    /// <param name="node">The node that receives the calls.</param>
     /// <param name="baseline">Another release, or null for this checkout.</param>
-    public async Task<ComparedStore> HttpAsync(int? node, Checkout? baseline = null)
+    public async Task<ComparedStore> HttpAsync(int node, Checkout? baseline = null)
     {
         var checkout = baseline ?? workspace.Checkout;
         if (!_releases.TryGetValue(checkout, out var started)) _releases[checkout] = started = StartAsync();
@@ -61,15 +67,18 @@ internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
         return HttpOf(cluster, node);
 
         async Task<ComparedStore> StartAsync() => await FillAsync(HttpOf(
-            Open(LocalCluster.Start(workspace, checkout,
-                baseline is null ? _options.BasePort : _options.SecondPort + PortsPerCluster * _baselines++,
+            Open(LocalCluster.Start(workspace, checkout, baseline is null ? _options.BasePort : _options.SecondPort,
                 settings: new() { ["BalanceNewCluster"] = false })), Leader));
     }
 
-    /// <summary>Returns get and put calls that use the SDK, which batches the concurrent calls of a client.</summary>
-    public async Task<ComparedStore> SdkAsync(int clients, Checkout? baseline = null)
+    /// <summary>Returns SDK calls with one client per caller, so that no calls are batched.</summary>
+    public async Task<ComparedStore> SdkAsync(Checkout? baseline) =>
+        await SdkAsync(await HttpAsync(Leader, baseline), Callers);
+
+    /// <summary>Returns SDK calls to the same cluster. The SDK batches the concurrent calls of a client.</summary>
+    public async Task<ComparedStore> SdkAsync(ComparedStore store, int clients)
     {
-        var cluster = (LocalCluster)(await HttpAsync(Leader, baseline)).Servers;
+        var cluster = (LocalCluster)store.Servers;
         if (!_sdks.TryGetValue(cluster, out var sdks)) _sdks[cluster] = sdks = [];
         while (sdks.Count < clients) sdks.Add(new SdkStore(Open(await cluster.ConnectAsync())));
         return new(cluster, async (caller, key) => await sdks[caller % clients].GetAsync(key),
@@ -89,27 +98,6 @@ internal sealed class ComparedStores(Workspace workspace) : IAsyncDisposable
         {
             Key = ByteString.CopyFromUtf8(Any(_keys)), Value = ByteString.CopyFromUtf8(Any(Values)),
         }));
-    }
-
-    /// <summary>
-    /// Returns the Kubernetes-style objects in a cluster that serves the etcd API, and creates them on first use.
-    /// </summary>
-    public async Task<ObjectStore> ObjectsAsync(IServers servers)
-    {
-        if (_objects.TryGetValue(servers, out var known)) return known;
-        var endpoints = Workspace.Endpoints(servers is LocalCluster ours ? ours.BasePort : _options.EtcdPort);
-        var objects = Open(new ObjectStore(PerCaller(() => endpoints.Split(',')).SelectMany(each => each),
-            Math.Max(_keys.Length, Callers), workspace.Interrupted));
-        await objects.FillAsync();
-        return _objects[servers] = objects;
-    }
-
-    /// <summary>Returns Kubernetes' conditional updates. Each caller has its own share of the objects.</summary>
-    public async Task<MeasuredLoad> UpdatesAsync(IServers servers, int? node)
-    {
-        var objects = await ObjectsAsync(servers);
-        return new(servers, caller => new ValueTask(objects.UpdateAsync(Nodes * caller + NodeOf(node),
-            caller + Random.Shared.Next(objects.Count / Callers) * Callers)));
     }
 
     public Task<ComparedStore> EtcdAsync() => _etcd ??= Task.Run(async () =>

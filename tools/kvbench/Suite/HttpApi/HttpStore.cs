@@ -19,6 +19,12 @@ internal sealed class HttpStore : IDisposable
         await SendAsync(HttpMethod.Post, $"{endpoint}/v1/keyspaces/{keyspace}/transactions",
             Encoding.UTF8.GetBytes($$"""{"then":[{{string.Join(',', operations)}}]}"""));
 
+    /// <summary>Creates an index, whose definition is given as JSON.</summary>
+    public async ValueTask CreateIndexAsync(string endpoint, string keyspace, string prefix, string name,
+        string definition) =>
+        await SendAsync(HttpMethod.Put, $"{endpoint}/v1/keyspaces/{keyspace}/indexes/{name}?prefix={prefix}",
+            Encoding.UTF8.GetBytes(definition));
+
     /// <exception cref="BenchException">No record has the value.</exception>
     public async ValueTask LookUpAsync(string endpoint, string prefix, string index, string value)
     {

@@ -33,13 +33,6 @@ internal sealed class IndexBench(Workspace workspace) : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _opened.DisposeAsync();
 
-    /// <summary>Gives each range an index on a prefix that contains none of the measured keys.</summary>
-    public static void IndexOtherKeys(LocalCluster cluster)
-    {
-        foreach (var letter in "bjpv")
-            cluster.Kvctl("index", "create", $"{letter}-users/", "email", "--field", "/email", "--unique").Run();
-    }
-
     /// <summary>
     /// Counts the log entries per indexed insert. It uses one caller, because concurrent callers would share log
     /// entries.

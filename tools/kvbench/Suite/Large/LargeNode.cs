@@ -53,11 +53,23 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
 
     /// <summary>
     /// Returns a directory's disk usage in bytes. It counts allocated blocks, because file lengths are misleading for
-    /// sparse and preallocated files.
+    /// sparse and preallocated files. The exit code of <c>du</c> is ignored, because it also fails for a file that a
+    /// running node deletes meanwhile.
     /// </summary>
-    public static double DiskBytesOf(string directory) => double.Parse(
-        new Command("du", "--summarize", "--block-size=1", directory).Run().Split('\t')[0],
-        CultureInfo.InvariantCulture);
+    public static double DiskBytesOf(string directory)
+    {
+        var (_, output, errors) = new Command("du", "--summarize", "--block-size=1", directory).TryRun();
+        return output.Length > 0 ? double.Parse(output.Split('\t')[0], CultureInfo.InvariantCulture)
+            : throw new BenchException($"The size of {directory} is unknown: {errors}");
+    }
+
+    /// <summary>Returns the bytes that the node has read since its start, by read calls and from the disk.</summary>
+    public (long Calls, long Disk) BytesRead()
+    {
+        var counters = File.ReadLines($"/proc/{cluster.Nodes().Single().Id}/io").Select(line => line.Split(": "))
+            .ToDictionary(fields => fields[0], fields => long.Parse(fields[1], CultureInfo.InvariantCulture));
+        return (counters["rchar"], counters["read_bytes"]);
+    }
 
     /// <summary>Adds keys until there are <paramref name="keys"/>.</summary>
     public async Task FillAsync(int keys)

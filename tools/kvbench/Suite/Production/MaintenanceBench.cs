@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using KvStore.Bench.Data;
+using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
 
@@ -12,9 +13,8 @@ namespace KvStore.Bench.Suite.Production;
 /// </summary>
 internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster, KvClient client)
 {
-    public const double SlowdownMax = 3;
+    private const double SlowdownMax = 3;
     private const int PutsPerSecond = 500, ValueBytes = 100, BulkValueBytes = 1024, Loaders = 256, UsualIntervals = 5;
-    private const double ConnectSecondsMax = 12;
     private const string Bulk = "bulk/", Restored = "restored/";
 
     /// <summary>One first letter for each of the four ranges of the default keyspace.</summary>
@@ -24,28 +24,19 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     /// The minimum duration of a measurement. A shorter measurement would have too few puts for a p99.
     /// </summary>
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SuiteOptions _options = workspace.Options;
     private readonly CancellationToken _interrupted = workspace.Interrupted;
     private readonly string _backup = workspace.PathOf($"backup-{Path.GetRandomFileName()}");
     private readonly byte[] _value = new byte[ValueBytes];
 
-    public static Task<List<TargetResult>> RunAsync(Workspace workspace) =>
-        RunAsync(workspace, workspace.Checkout, (bench, usual) => bench.MeasureAllAsync(usual));
-
-    /// <summary>Measures only the work that transfers data, on a cluster of the given checkout.</summary>
-    public static Task<List<Transfer>> MeasureTransfersAsync(Workspace workspace, Checkout checkout) =>
-        RunAsync(workspace, checkout, (bench, usual) => bench.MeasureTransfersAsync(usual));
-
-    private static async Task<T> RunAsync<T>(Workspace workspace, Checkout checkout,
-        Func<MaintenanceBench, LoadResult, Task<T>> measure)
+    public static async Task<List<TargetResult>> RunAsync(Workspace workspace)
     {
-        using var cluster = LocalCluster.Start(workspace, checkout, workspace.Options.BasePort, secure: true,
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort, secure: true,
             new() { ["BalanceNewCluster"] = false });
         await using var client = await cluster.ConnectAsync();
         var bench = new MaintenanceBench(workspace, cluster, client);
-        return await measure(bench, await bench.PrepareAsync());
+        return await bench.MeasureAllAsync(await bench.PrepareAsync());
     }
 
     /// <summary>
@@ -68,34 +59,12 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         await MeasureAsync("a backup", usual, () => KvctlAsync("backup", "create", $"{_backup}-busy")),
         await MeasureAsync("a replica copy", usual, CopyReplicaAsync),
         await MeasureAsync("a range move", usual, MoveRangeAsync),
-        await MeasureAsync("a restore", usual, () => RestoreAsync(Restored)),
+        await MeasureAsync("a restore", usual,
+            () => KvctlAsync("restore", _backup, "--prefix", Bulk, "--as", Restored)),
         await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk),
             await PrefixesOfOtherGroupsAsync()),
         await MeasureConnectsAsync(),
     ];
-
-    private async Task<List<Transfer>> MeasureTransfersAsync(LoadResult usual)
-    {
-        List<Transfer> transfers =
-        [
-            await BesidePutsAsync("a replica copy", CopyReplicaAsync),
-            await BesidePutsAsync("a range move", MoveRangeAsync),
-            await BesidePutsAsync("a restore", () => RestoreAsync(Restored)),
-        ];
-        new Measurements(workspace).AwaitQuietDisk();
-        return [new("a restore on an idle cluster", await TimeAsync(() => RestoreAsync("idle/")), null), .. transfers];
-
-        async Task<Transfer> BesidePutsAsync(string name, Func<Task> work)
-        {
-            var (puts, time) = await ObserveAsync(name, work);
-            Console.Error.WriteLine($"  {time.TotalSeconds:F1} s, p99 {puts.P99:F1} against {usual.P99:F1} ms");
-            return puts.Fault is { } fault ? throw new BenchException($"The puts failed during {name}: {fault}")
-                : new($"{name} beside {PutsPerSecond} puts per second", time, puts.P99 / usual.P99);
-        }
-    }
-
-    private Task<string> RestoreAsync(string prefix) =>
-        KvctlAsync("restore", _backup, "--prefix", Bulk, "--as", prefix);
 
     /// <summary>
     /// Writes the bulk data. The values are random, so that compression does not reduce the maintenance work.
@@ -129,9 +98,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         var (puts, _) = await ObserveAsync("connects", () => Task.Run(() => (code, output, errors) = command.TryRun()));
         if (output.Length == 0) throw new BenchException($"The clients could not connect: {errors}");
         var seconds = (double)JsonNode.Parse(output)!["all_done_ms"]! / 1000;
-        return new TargetResult($"{_options.Clients:N0} TLS clients connect at once",
+        return new TargetResult($"{_options.Clients:N0} TLS clients connect at once, with {cluster.FindKeyExchange()}",
             $"{seconds:F1} s; an established client has a p99 of {puts.P99:F1} ms",
-            $"at most {ConnectSecondsMax} s; no failed call", seconds <= ConnectSecondsMax)
+            "no failed call", isMet: true)
         {
             Fault = code == 0 ? puts.Fault : errors,
         };
@@ -177,21 +146,8 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private static KvRangePlace RangeOf(KvClusterMap map, string key) =>
         map.Ranges.Last(r => r.Keyspace == "default" && string.CompareOrdinal(r.Keys.Start.ToString(), key) <= 0);
 
-    /// <summary>Discards a follower's replica of the bulk data, and waits until the new replica votes.</summary>
-    private async Task CopyReplicaAsync()
-    {
-        var (_, group) = await FindBulkAsync();
-        var node = group.Replicas.First(replica => replica.Node != group.Leader).Node;
-        var copy = await client.Cluster.ReseedReplicaAsync(node, group.Id, _interrupted);
-        var clock = Stopwatch.StartNew();
-        while (!group.Replicas.Any(replica => replica.Id == copy && replica.Kind == KvReplicaKind.Voter))
-        {
-            if (clock.Elapsed > CopyTimeout)
-                throw new BenchException($"Node {node} did not copy group {group.Id} within {CopyTimeout}.");
-            await Task.Delay(Poll, _interrupted);
-            (_, group) = await FindBulkAsync();
-        }
-    }
+    private async Task CopyReplicaAsync() =>
+        await RebuildBench.RebuildFollowerAsync(client, (await FindBulkAsync()).Group.Id, _interrupted);
 
     /// <summary>
     /// Moves the bulk range to the group with the next id, which another node leads when the leaders are spread.

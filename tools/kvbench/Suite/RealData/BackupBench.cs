@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using KvStore.Bench.Suite.Large;
 
 namespace KvStore.Bench.Suite.RealData;
@@ -19,21 +18,14 @@ internal static class BackupBench
     {
         var backup = workspace.PathOf("backup");
         PageCache.Evict(node.StoresDirectory);
-        var (before, clock) = (BytesRead(node), Stopwatch.StartNew());
+        var (before, clock) = (node.BytesRead(), Stopwatch.StartNew());
         node.Cluster.Kvctl("backup", "create", backup).Run();
-        var (after, seconds) = (BytesRead(node), clock.Elapsed.TotalSeconds);
+        var (after, seconds) = (node.BytesRead(), clock.Elapsed.TotalSeconds);
         Directory.Delete(backup, recursive: true);
         var logBytes = node.LiveBytes + (double)node.Keys * HeaderBytes;
         var (calls, disk) = ((after.Calls - before.Calls) / logBytes, (after.Disk - before.Disk) / logBytes);
         return new($"bytes that a backup reads per byte of an uncompressed log of {logBytes / 1e6:N0} MB",
             $"{calls:N2} by its read calls and {disk:N2} from the disk, at {node.LiveBytes / 1e6 / seconds:N0} MB of "
             + "keys and values per second", null, $"at most {RatioMax}", Math.Max(calls, disk) <= RatioMax);
-    }
-
-    private static (long Calls, long Disk) BytesRead(LargeNode node)
-    {
-        var counters = File.ReadLines($"/proc/{node.Cluster.Nodes().Single().Id}/io").Select(line => line.Split(": "))
-            .ToDictionary(fields => fields[0], fields => long.Parse(fields[1], CultureInfo.InvariantCulture));
-        return (counters["rchar"], counters["read_bytes"]);
     }
 }

@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.RealData;
 /// </summary>
 internal sealed class RestoreBench(Workspace workspace, double gigabytes)
 {
-    private const double RatioMax = 2.0 / 3;
+    private const double RatioMax = CheckoutComparison.RatioMax;
     private static readonly RecordSet Documents = RecordSet.Json(RecordSet.FourRanges);
 
     private readonly int _keys = Documents.CountOf(gigabytes);
@@ -20,10 +20,9 @@ internal sealed class RestoreBench(Workspace workspace, double gigabytes)
 
     private double Bytes => (double)_keys * Documents.RecordBytes;
 
-    public async Task<TargetResult> MeasureAsync(Checkout? other)
+    public async Task<TargetResult> MeasureAsync(Checkout other)
     {
-        var (load, target) = ($"CPU time of a restore per byte, {Bytes / 1e6:N0} MB of JSON", "at most two thirds");
-        if (other is null) return new(load, "not measured without --against", null, target, null);
+        var (load, target) = ($"CPU time of a restore per byte, {Bytes / 1e6:N0} MB of JSON", $"at most {RatioMax}");
         using var files = workspace.With(workspace.Options);
         var (ourBackup, otherBackup) = (files.PathOf("ours"), files.PathOf("other"));
         await BackUpAsync(workspace.Checkout, ourBackup);

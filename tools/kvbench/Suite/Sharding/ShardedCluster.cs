@@ -10,6 +10,8 @@ internal sealed class ShardedCluster(LocalCluster processes, KvClient client, in
 
     public KvClient Client => client;
 
+    public int Nodes => nodes;
+
     public HttpStore Http { get; } = new();
 
     /// <summary>The groups that balancing would create, which gives each node four replicas.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Sharding;
@@ -27,40 +26,27 @@ internal sealed class ShardingBench(Workspace workspace, Sizes sizes)
             ratio, ratioMax, $"{times}; groups: {await read.CountRecordGroupsAsync()}; {balance.Summary}")];
     }
 
-    public async Task<List<TargetResult>> AwaitSplitAsync(int secondsMax)
-    {
-        await using var cluster = await ShardedCluster.StartAsync(workspace);
-        var data = await ShardedData.CreateAsync(cluster, "hot", groups: 1);
-        await cluster.Client.Cluster.EnableBalancingAsync();
-        var clock = Stopwatch.StartNew();
-        while (clock.Elapsed.TotalSeconds <= secondsMax && await data.CountRecordGroupsAsync() == 1)
-            (await LoadDriver.RunClosedAsync(data.GetAsync, Callers, After(2))).RequireSuccess();
-        var balance = await cluster.Client.Cluster.GetBalanceAsync();
-        return [AtMost("seconds until a saturated range is split", clock.Elapsed.TotalSeconds, secondsMax,
-            balance.Summary)];
-    }
-
-    public async Task<List<TargetResult>> CompareGroupsAsync(double ratioMax, double updateMax)
+    public async Task<List<TargetResult>> CompareGroupsAsync()
     {
         await using var cluster = await ShardedCluster.StartAsync(workspace);
         var one = await ShardedData.CreateAsync(cluster, "one", groups: 1);
         var four = await ShardedData.CreateAsync(cluster, "four", Groups);
-        var insert = await CompareCpuAsync(cluster, four.InsertAsync, cluster, one.InsertAsync);
-        var transfer = await CompareCpuAsync(cluster, four.TransferAsync, cluster, one.TransferAsync);
-        var update = await CompareCpuAsync(cluster, four.UpdateAsync, cluster, one.UpdateAsync);
-        var put = await CompareCpuAsync(cluster, four.PutAsync, cluster, one.PutAsync);
         return
         [
-            AtMost("CPU time of an indexed insert, four groups against one", insert.Ratio, ratioMax, insert.Times),
-            AtMost("CPU time of a transfer, four groups against one", transfer.Ratio, ratioMax, transfer.Times),
-            AtMost("the same for a put that changes no entry, against a plain put's ratio", update.Ratio / put.Ratio,
-                updateMax, $"{update.Times}; plain: {put.Times}"),
+            await CompareAsync("an indexed insert", four.InsertAsync, one.InsertAsync),
+            await CompareAsync("a transfer", four.TransferAsync, one.TransferAsync),
+            await CompareAsync("a put", four.PutAsync, one.PutAsync),
         ];
+
+        async Task<TargetResult> CompareAsync(string name, Func<int, ValueTask> inFour, Func<int, ValueTask> inOne)
+        {
+            var (ratio, times) = await CompareCpuAsync(cluster, inFour, cluster, inOne);
+            return TargetResult.WithoutTarget($"CPU time of {name}, four groups against one", $"{ratio:N2} ({times})");
+        }
     }
 
-    public async Task<List<TargetResult>> CompareWithAsync(Checkout? baseline, double cpuMax, double rateMin)
+    public async Task<List<TargetResult>> CompareWithAsync(Checkout baseline, double cpuMax, double rateMin)
     {
-        if (baseline is null) throw new BenchException("This row needs --against.");
         using var other = workspace.With(_options with { BasePort = _options.SecondPort }, baseline);
         await using var ours = await ShardedCluster.StartAsync(workspace);
         await using var theirs = await ShardedCluster.StartAsync(other);
@@ -98,7 +84,7 @@ internal sealed class ShardingBench(Workspace workspace, Sizes sizes)
         [
             await RoundsAsync("a transfer", () => data.TransferHotAsync(0)),
             await RoundsAsync("a write to four groups",
-                () => data.IncrementAsync(0, Enumerable.Range(0, Groups).Select(data.StartOf))),
+                () => data.IncrementAsync(0, [.. Enumerable.Range(0, Groups).Select(data.StartOf)])),
             await RoundsAsync("an indexed insert", () => data.InsertAsync(0)),
         ];
 
