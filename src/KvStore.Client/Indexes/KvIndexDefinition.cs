@@ -15,7 +15,7 @@ public sealed class KvIndexDefinition : IEquatable<KvIndexDefinition>
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(fields);
-        (Prefix, Name, Fields) = (prefix.ToArray(), name, [.. fields]);
+        (Prefix, Name, Fields) = (prefix.ToArray(), name, [.. fields.Select(AsReported)]);
     }
 
     /// <summary>The prefix of the records' keys.</summary>
@@ -37,6 +37,8 @@ public sealed class KvIndexDefinition : IEquatable<KvIndexDefinition>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsEnforced { get; init; }
 
+    internal bool IsPerTenant => Fields.Any(each => each.Type == KvIndexFieldType.Tenant);
+
     /// <inheritdoc/>
     public bool Equals(KvIndexDefinition? other) => other is not null && Prefix == other.Prefix && Name == other.Name
         && IsUnique == other.IsUnique && Fields.SequenceEqual(other.Fields);
@@ -52,6 +54,7 @@ public sealed class KvIndexDefinition : IEquatable<KvIndexDefinition>
         .. index.Fields.Select(field => new KvIndexField(field.Pointer, (KvIndexFieldType)field.Type)
         {
             IsLowercase = field.Lowercase, IsArray = field.Each, IsFolded = field.Fold, IsRequired = field.Required,
+            Segments = (int)field.Segments, Subprefix = field.Subprefix,
         }),
     ]) { IsUnique = index.Unique, IsEnforced = index.Enforced };
 
@@ -65,9 +68,14 @@ public sealed class KvIndexDefinition : IEquatable<KvIndexDefinition>
             {
                 Pointer = field.Pointer, Type = (V1.IndexFieldType)field.Type, Lowercase = field.IsLowercase,
                 Each = field.IsArray, Fold = field.IsFolded, Required = field.IsRequired,
+                Segments = (uint)field.Segments, Subprefix = field.Subprefix,
             }),
         },
     };
 
     internal KvIndexDefinition WithPrefix(KvBytes prefix) => new(prefix, Name, [.. Fields]) { IsUnique = IsUnique };
+
+    /// <summary>Applies the cluster's default, so that a declared definition equals the reported one.</summary>
+    private static KvIndexField AsReported(KvIndexField field) =>
+        field is { Type: KvIndexFieldType.Tenant, Segments: 0 } ? field with { Segments = 1 } : field;
 }

@@ -15,4 +15,6 @@ public enum KvIndexFieldType
     Time = 4,
     /// <summary>A JSON string of 32 hexadecimal digits with four hyphens, in either case.</summary>
     Uuid = 5,
+    /// <summary>A part of the record's key, which <see cref="KvIndexField.Tenant"/> describes.</summary>
+    Tenant = 6,
 }

@@ -25,6 +25,7 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
             () => client.RunAsync(async tx => await tx.IncrementAsync("a")),
             () => client.SnapshotAsync(),
             () => client.Indexes.CreateAsync(new("folded/", "name", new KvIndexField("/name") { IsFolded = true })),
+            () => client.Indexes.CreateAsync(new("t/", "name", KvIndexField.Tenant(), new KvIndexField("/name"))),
         ];
         foreach (var call in calls)
         {

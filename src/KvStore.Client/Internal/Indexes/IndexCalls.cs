@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Indexes;
 using KvStore.Client.Internal.Keys;
+using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.V1;
@@ -20,6 +21,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
 
     private readonly RetryingCalls _calls = new(keyspace.Client);
     private readonly TimeSpan _timeout = keyspace.Client.Options.Timeout;
+    private readonly TopologySource _topology = keyspace.Client.Dispatcher.Topology;
 
     private delegate AsyncUnaryCall<T> Call<T>(IndexesClient node, CallOptions options);
 
@@ -121,13 +123,18 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(index);
+        if (index.IsPerTenant)
+            await keyspace.Client.RequireAsync(ClusterFeature.TenantIndexes, _timeout, cancellationToken)
+                .ConfigureAwait(false);
         if (index.Fields.Any(field => field.IsFolded || field.IsRequired))
             await keyspace.Client.RequireAsync(ClusterFeature.FieldOptions, _timeout, cancellationToken)
                 .ConfigureAwait(false);
         request.Definition = index.WithPrefix(Stored(index.Prefix).Memory).ToWire(keyspace.Name);
         request.Definition.Enforced = index.IsEnforced;
-        return StatusOf(await ChangeAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
-            .ConfigureAwait(false));
+        var status = await ChangeAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        RefreshRoutesIfUnknown(status);
+        return StatusOf(status);
     }
 
     private async Task WarnIfEmptyAsync(KvIndexDefinition index, CancellationToken cancellationToken)
@@ -140,7 +147,8 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
             var records = await keyspace.ScanPageAsync(index.Prefix, size: 1, cursor: null,
                 new KvScanOptions { Content = KvScanContent.KeysOnly }, cancellationToken).ConfigureAwait(false);
             if (records.Items.Count > 0 && await QueryAsync(index.Prefix, index.Name, new KvIndexQuery { Size = 1 },
-                cancellationToken).ConfigureAwait(false) is { Items.Count: 0 })
+                cancellationToken).ConfigureAwait(false) is { Items.Count: 0 }
+                && (!index.IsPerTenant || await LeavesRecordsOutAsync(index, cancellationToken).ConfigureAwait(false)))
                 Log.IndexIsEmpty(log, index.Name);
         }
         catch (KvException e)
@@ -149,12 +157,27 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         }
     }
 
+    /// <summary>Checks the first records, which the cluster tells from other keys under the prefix.</summary>
+    private async Task<bool> LeavesRecordsOutAsync(KvIndexDefinition index, CancellationToken cancellationToken) =>
+        await VerifyPartAsync(new() { Index = NameOf(index.Prefix, index.Name) }, cancellationToken)
+            .ConfigureAwait(false) is { RecordsLeftOut: > 0 };
+
     private async Task<KvIndexStatus> DescribeAsync(IndexName index, uint waitMilliseconds,
         CancellationToken cancellationToken)
     {
         var request = new DescribeIndexRequest { Index = index, WaitMs = waitMilliseconds };
-        return StatusOf(await ReadAsync("describe", index.Prefix, (node, call) => node.DescribeAsync(request, call),
-            cancellationToken).ConfigureAwait(false));
+        var status = await ReadAsync("describe", index.Prefix, (node, call) => node.DescribeAsync(request, call),
+            cancellationToken).ConfigureAwait(false);
+        RefreshRoutesIfUnknown(status);
+        return StatusOf(status);
+    }
+
+    /// <summary>Fetches the map in the background, so that queries of a new index reach the right leader.</summary>
+    private void RefreshRoutesIfUnknown(IndexStatus status)
+    {
+        if (status is { State: IndexState.Ready, Definition.Fields: [{ Type: IndexFieldType.Tenant }, ..] }
+            && !_topology.TenantIndexes.Contains(status.Definition.Index))
+            _ = _topology.RefreshAsync();
     }
 
     private async Task<KvPage<KvEntry>> ReadPageAsync(ClientTransactionAttempt? attempt, IndexName index,
@@ -169,9 +192,10 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
             Limit = (uint)query.Size, Cursor = query.Cursor ?? "",
             Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
         };
+        var firstKey = _topology.TenantIndexes.FirstKeyOf(index, query.Equal);
         while (true)
         {
-            var page = await ReadAsync("query", index.Prefix, (node, call) => node.QueryAsync(request, call),
+            var page = await ReadAsync("query", firstKey, (node, call) => node.QueryAsync(request, call),
                 cancellationToken).ConfigureAwait(false);
             attempt?.RecordQuery(records, page.Conditions.Compares);
             if (page is { Records.Count: > 0 } or { Cursor: "" })
@@ -190,7 +214,8 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
             Index = index, Filter = IndexFilters.Of(query),
             Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
         };
-        var response = await ReadAsync("count", index.Prefix, (node, call) => node.CountAsync(request, call),
+        var firstKey = _topology.TenantIndexes.FirstKeyOf(index, query.Equal);
+        var response = await ReadAsync("count", firstKey, (node, call) => node.CountAsync(request, call),
             cancellationToken, attemptMax: _timeout).ConfigureAwait(false);
         attempt?.RecordQuery(records, response.Conditions.Compares);
         return (long)response.Count;
@@ -201,8 +226,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         var total = new KvIndexVerification(0, 0, 0, 0, []);
         do
         {
-            var part = await ReadAsync("verify", request.Index.Prefix, (node, call) => node.VerifyAsync(request, call),
-                cancellationToken, attemptMax: _timeout).ConfigureAwait(false);
+            var part = await VerifyPartAsync(request, cancellationToken).ConfigureAwait(false);
             var problems = total.Problems.Concat(part.Problems.Select(ProblemOf));
             total = new(total.Records + (long)part.RecordsChecked, total.Entries + (long)part.EntriesChecked,
                 total.ProblemCount + part.Problems.Count, total.RepairedCount + part.Problems.Count(p => p.Repaired),
@@ -215,6 +239,10 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         while (request.Cursor.Length > 0);
         return total;
     }
+
+    private Task<VerifyIndexResponse> VerifyPartAsync(VerifyIndexRequest request,
+        CancellationToken cancellationToken) => ReadAsync("verify", request.Index.Prefix,
+        (node, call) => node.VerifyAsync(request, call), cancellationToken, attemptMax: _timeout);
 
     private async ValueTask<ClientTransactionAttempt> AttemptOfAsync(IKvTransactionContext transaction,
         CancellationToken cancellationToken)
@@ -253,10 +281,10 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
 
     private KvBytes Relative(ByteString key) => key.IsEmpty ? default : keyspace.Prefix.Strip(new KvBytes(key.Memory));
 
-    /// <summary>Asks the leader of the first records first, which usually stores the index too.</summary>
-    private Task<T> ReadAsync<T>(string operation, ByteString prefix, Call<T> send, CancellationToken cancellationToken,
+    /// <summary>Asks the leader of the given key first, which usually stores the index too.</summary>
+    private Task<T> ReadAsync<T>(string operation, ByteString key, Call<T> send, CancellationToken cancellationToken,
         TimeSpan? attemptMax = null) =>
-        _calls.CallForKeyAsync($"index.{operation}", keyspace.Name, prefix.Memory, _timeout,
+        _calls.CallForKeyAsync($"index.{operation}", keyspace.Name, key.Memory, _timeout,
             (invoker, options) => SendAsync(send, invoker, options), cancellationToken, attemptMax);
 
     private Task<T> ChangeAsync<T>(string operation, Call<T> send, CancellationToken cancellationToken) =>

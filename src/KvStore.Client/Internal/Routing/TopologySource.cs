@@ -64,6 +64,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private bool MayListOtherSite => !_staysOnStandby
         && (successors.HasSeenOtherSite || successors.Outside(ListedNodes).Length > 0);
 
+    public TenantIndexes TenantIndexes { get; private set; } = new([]);
+
     /// <summary>The nodes of the newest map, including those without a usable address.</summary>
     public IReadOnlyList<NodeDescriptor> ListedNodes { get; private set; } = [];
 
@@ -238,6 +240,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
                 && (map.Revision < known.Revision || (map.Revision == known.Revision && !known.IsPatched)))
                 return leaderChanged;
             ListedNodes = map.Nodes;
+            TenantIndexes = new(map.Keyspaces);
             var nodes =
                 map.Nodes.Where(n => Endpoint.IsAddress(n.ClientAddress)).ToFrozenDictionary(n => n.NodeId,
                     n => n.ClientAddress);
