@@ -27,6 +27,8 @@ public sealed class KvCollection<T> where T : class
     private readonly CollectionWriter<T> _writer;
     private readonly ServerIndexes<T> _server;
     private readonly IndexBuilder<T> _builder;
+    /// <summary>The tenant to which queries are restricted, or null.</summary>
+    private readonly string? _tenant;
 
     /// <summary>
     /// Declares a collection without contacting the cluster. <see cref="BuildIndexesAsync"/> creates its indexes.
@@ -38,16 +40,21 @@ public sealed class KvCollection<T> where T : class
     /// <exception cref="KvInvalidArgumentException">The name is invalid, two indexes have the same name, or a field
     /// cannot be indexed.</exception>
     public KvCollection(IKvOperations keys, string name, Func<T, KvKeyPart[]> primaryKey, params KvIndex<T>[] indexes)
+        : this(keys, Schema<T>.Declare(keys, name, primaryKey, indexes))
     {
-        ArgumentNullException.ThrowIfNull(keys);
-        ArgumentNullException.ThrowIfNull(primaryKey);
-        ArgumentNullException.ThrowIfNull(indexes);
-        _keys = keys;
-        _schema = new Schema<T>(keys, Names.Validate(name, "a collection"), primaryKey, indexes);
-        _reader = new CollectionReader<T>(keys, _schema);
-        _writer = new CollectionWriter<T>(keys, _schema);
-        _server = new ServerIndexes<T>(keys, _schema);
-        _builder = new IndexBuilder<T>(keys, _schema);
+    }
+
+    internal KvCollection(IKvOperations keys, Schema<T> schema)
+        : this(keys, schema, new ServerIndexes<T>(keys, schema), tenant: null)
+    {
+    }
+
+    private KvCollection(IKvOperations keys, Schema<T> schema, ServerIndexes<T> server, string? tenant)
+    {
+        (_keys, _schema, _server, _tenant) = (keys, schema, server, tenant);
+        _reader = new CollectionReader<T>(keys, schema);
+        _writer = new CollectionWriter<T>(keys, schema);
+        _builder = new IndexBuilder<T>(keys, schema);
     }
 
     /// <summary>Returns the record with a primary key, or null if there is none.</summary>
@@ -149,12 +156,12 @@ public sealed class KvCollection<T> where T : class
     /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
     public Task<long> CountAsync(KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
-        _server.CountAsync(null, _schema.Declared(index), query ?? new(), cancellationToken);
+        _server.CountAsync(null, _schema.Declared(index), _tenant, query ?? new(), cancellationToken);
 
     /// <inheritdoc cref="CountAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)"/>
     public Task<long> CountAsync(IKvTransactionContext transaction, KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
-        _server.CountAsync(NotNull(transaction), _schema.Declared(index), query ?? new(), cancellationToken);
+        _server.CountAsync(NotNull(transaction), _schema.Declared(index), _tenant, query ?? new(), cancellationToken);
 
     /// <summary>Reads a page of records by their primary key.</summary>
     /// <exception cref="KvInvalidArgumentException">The query or its cursor is invalid.</exception>
@@ -195,8 +202,13 @@ public sealed class KvCollection<T> where T : class
     /// Removes a stored index if it exists, and keeps the records. The index does not have to be declared. Repeat the
     /// call after an interruption.
     /// </summary>
-    public Task DropIndexAsync(string name, CancellationToken cancellationToken = default) =>
-        DropAsync(Names.Validate(name, "an index"), cancellationToken);
+    /// <exception cref="KvInvalidArgumentException">The name is invalid, or this object is the view of one tenant.
+    /// </exception>
+    public Task DropIndexAsync(string name, CancellationToken cancellationToken = default) => _tenant is null
+        ? DropAsync(Names.Validate(name, "an index"), cancellationToken)
+        : throw new KvInvalidArgumentException(
+            $"{_schema.Describe(name)} cannot be dropped for one tenant. Call DropIndexAsync of the "
+            + "KvTenantCollection to drop it for all tenants.");
 
     /// <summary>
     /// Permanently rules out client-side indexes, so that each write to a collection without indexes is one command
@@ -206,6 +218,11 @@ public sealed class KvCollection<T> where T : class
     /// <remarks>Upgrade all applications first, because packages before 0.7.0 refuse a sealed collection.</remarks>
     /// <exception cref="KvPreconditionFailedException">A client-side index is declared or stored.</exception>
     public Task SealAsync(CancellationToken cancellationToken = default) => _schema.SealAsync(cancellationToken);
+
+    /// <summary>Returns a view that shares the declaration, and the check of the indexes, with this object.</summary>
+    /// <param name="keys">A client whose prefix ends with the tenant.</param>
+    /// <param name="tenant">The tenant.</param>
+    internal KvCollection<T> ViewOf(IKvOperations keys, string tenant) => new(keys, _schema, _server, tenant);
 
     private async Task DropAsync(string name, CancellationToken cancellationToken)
     {
@@ -239,7 +256,7 @@ public sealed class KvCollection<T> where T : class
         index = _schema.Declared(index);
         return await (index.ServerFields is null
             ? _reader.QueryAsync(reader, index, query, cancellationToken)
-            : _server.QueryAsync(reader, index, query, cancellationToken)).ConfigureAwait(false);
+            : _server.QueryAsync(reader, index, _tenant, query, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>A query without values would select every record.</summary>

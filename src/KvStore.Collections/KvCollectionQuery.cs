@@ -43,11 +43,13 @@ public sealed class KvCollectionQuery
     /// </summary>
     public string? Cursor { get; init; }
 
-    internal KvIndexQuery ToIndexQuery(IndexedField[] fields)
+    internal KvIndexQuery ToIndexQuery(IndexedField[] fields, string? tenant)
     {
+        var equal = Equal.Select(ToStored);
+        if (tenant is not null) equal = equal.Prepend((KvKeyPart)tenant);
         return new()
         {
-            Equal = [.. Equal.Select(ToStored)], From = Bound(From), After = Bound(After), Through = Bound(Through),
+            Equal = [.. equal], From = Bound(From), After = Bound(After), Through = Bound(Through),
             Before = Bound(Before), StartsWith = StartsWith, Order = Order, Size = Size, Cursor = Cursor,
         };
 

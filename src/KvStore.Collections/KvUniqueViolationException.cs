@@ -19,7 +19,8 @@ public sealed class KvUniqueViolationException(string message, string? index, IR
     /// <summary>
     /// The values of the fields that the two records share. The cluster reports them as JSON values, so times and
     /// GUIDs are strings. After a failed build, only the message has them. With <see cref="KvTransport.Unary"/>, the
-    /// list is also empty if the values exceed about 2 KiB.
+    /// list is also empty if the values exceed about 2 KiB. For an index of a
+    /// <see cref="KvTenantCollection{T}"/>, the first value is the tenant.
     /// </summary>
     public IReadOnlyList<KvKeyPart> Values { get; } = values;
 }

@@ -16,6 +16,10 @@ internal sealed class IndexedProperties(Func<IKvSerializer, IndexedField[]> reso
 {
     public static IndexedProperties Of(KvIndexField[] fields)
     {
+        if (fields.Any(field => field is { Type: KvIndexFieldType.Tenant }))
+            throw new KvInvalidArgumentException(
+                "An index of a collection cannot declare a tenant field. Use a KvTenantCollection, which puts the "
+                + "tenant into its keys and adds the field to all its indexes.");
         IndexedField[] given = [.. fields.Select(field => new IndexedField(field))];
         return new(_ => given);
     }

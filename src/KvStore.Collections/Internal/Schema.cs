@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Client.Indexes;
 
 namespace KvStore.Collections.Internal;
 
@@ -22,13 +23,44 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 
     /// <summary>
     /// Whether every write reads the catalog. That includes a collection without any index, because another process
-    /// may add a client-side index to it, until the catalog is found to be sealed.
+    /// may add a client-side index to it, until the catalog is found to be sealed. A collection per tenant has none.
     /// </summary>
-    public bool UsesCatalog => ClientIndexes.Count > 0 || (ServerIndexes.Count == 0 && !_isSealed);
+    public bool UsesCatalog =>
+        TenantPrefix is null && (ClientIndexes.Count > 0 || (ServerIndexes.Count == 0 && !_isSealed));
+
+    /// <summary>
+    /// The text before the tenant in all keys, or null unless the collection is per tenant. <see cref="Records"/> is
+    /// then relative to the tenant.
+    /// </summary>
+    public string? TenantPrefix { get; private init; }
+
+    public KvBytes IndexPrefix => TenantPrefix is { } prefix ? (KvBytes)prefix : Records.Bytes;
+
+    /// <summary>The field that precedes the declared ones in each index, or null if there is none.</summary>
+    public KvIndexField? TenantField =>
+        TenantPrefix is null ? null : KvIndexField.Tenant(subprefix: Records.ToString());
 
     public KvKey Records { get; } = KvKey.Of(name);
 
     public KvKey CatalogKey { get; } = KvKey.Of($"{name}.catalog");
+
+    /// <exception cref="KvInvalidArgumentException">The declaration is invalid.</exception>
+    public static Schema<T> Declare(IKvOperations keys, string name, Func<T, KvKeyPart[]> primaryKey,
+        KvIndex<T>[] indexes, string? tenantPrefix = null)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        ArgumentNullException.ThrowIfNull(primaryKey);
+        ArgumentNullException.ThrowIfNull(indexes);
+        var schema = new Schema<T>(keys, Names.Validate(name, "a collection"), primaryKey, indexes)
+        {
+            TenantPrefix = tenantPrefix,
+        };
+        return tenantPrefix is not null && schema.ClientIndexes is [var index, ..]
+            ? throw new KvInvalidArgumentException(
+                $"{schema.Describe(index.Name)} is client-side, so it cannot be per tenant. Declare it with "
+                + "KvIndex.On or KvIndex.Unique.")
+            : schema;
+    }
 
     public KvKey EntriesOf(string index) => KvKey.Of($"{name}.index.{index}");
 
@@ -101,6 +133,7 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     /// <summary>Seals the catalog in a transaction, which conflicts with the start of any index build.</summary>
     public async Task SealAsync(CancellationToken cancellationToken)
     {
+        if (TenantPrefix is not null) return;
         await keys.RunAsync(async transaction =>
         {
             var catalog = await ReadCatalogAsync(transaction, cancellationToken).ConfigureAwait(false);
@@ -117,6 +150,7 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     /// <summary>Returns the client-side indexes that the catalog lists, without a transaction.</summary>
     public async Task<Dictionary<string, CatalogEntry>> ReadClientIndexesAsync(CancellationToken cancellationToken)
     {
+        if (TenantPrefix is not null) return [];
         try
         {
             return await keys.GetAsync(CatalogKey, null, cancellationToken).ConfigureAwait(false) is { } entry

@@ -41,46 +41,48 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
         IReadOnlyList<KvIndexStatus> stored;
         try
         {
-            stored = await keys.Indexes.ListAsync(schema.Records, cancellationToken).ConfigureAwait(false);
+            stored = await keys.Indexes.ListAsync(schema.IndexPrefix, cancellationToken).ConfigureAwait(false);
         }
         catch (NotSupportedException) when (schema.ServerIndexes.Count == 0)
         {
             // An application's wrapper of a client that was written for 0.5.0 can only mean a client-side index.
             return;
         }
-        if (stored.Any(index => index.Definition.Name == name && index.Definition.Prefix == schema.Records.Bytes))
-            await keys.Indexes.DropAsync(schema.Records, name, cancellationToken).ConfigureAwait(false);
+        // The collections of tenants share their prefix, so an index with this name may belong to another one.
+        if (stored.Any(index => index.Definition.Name == name && index.Definition.Prefix == schema.IndexPrefix
+            && (schema.TenantField is not { } tenant || index.Definition.Fields[0] == tenant)))
+            await keys.Indexes.DropAsync(schema.IndexPrefix, name, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <param name="reader">The transaction, or null for a query of its own.</param>
-    public async Task<KvPage<T>> QueryAsync(IKvReader? reader, KvIndex<T> index, KvCollectionQuery query,
-        CancellationToken cancellationToken)
+    /// <summary>Queries in a transaction, or on its own if the reader is null.</summary>
+    public async Task<KvPage<T>> QueryAsync(IKvReader? reader, KvIndex<T> index, string? tenant,
+        KvCollectionQuery query, CancellationToken cancellationToken)
     {
         await CheckAsync(cancellationToken).ConfigureAwait(false);
-        var request = query.ToIndexQuery(_fields[index.Name]);
+        var request = query.ToIndexQuery(_fields[index.Name], tenant);
         var page = await (reader switch
         {
-            null => keys.Indexes.QueryAsync(schema.Records, index.Name, request, cancellationToken),
+            null => keys.Indexes.QueryAsync(schema.IndexPrefix, index.Name, request, cancellationToken),
             IKvTransactionContext transaction =>
-                keys.Indexes.QueryAsync(transaction, schema.Records, index.Name, request, cancellationToken),
+                keys.Indexes.QueryAsync(transaction, schema.IndexPrefix, index.Name, request, cancellationToken),
             _ => throw new KvInvalidArgumentException(
                 $"{schema.Describe(index.Name)} cannot be read in a snapshot. Query it directly or in a transaction."),
         }).ConfigureAwait(false);
         return new([.. page.Items.Select(schema.Deserialize)], page.NextCursor);
     }
 
-    /// <param name="transaction">The transaction, or null for a count of its own.</param>
-    public async Task<long> CountAsync(IKvTransactionContext? transaction, KvIndex<T> index, KvCollectionQuery query,
-        CancellationToken cancellationToken)
+    /// <summary>Counts in a transaction, or on its own if the transaction is null.</summary>
+    public async Task<long> CountAsync(IKvTransactionContext? transaction, KvIndex<T> index, string? tenant,
+        KvCollectionQuery query, CancellationToken cancellationToken)
     {
         if (!_fields.TryGetValue(index.Name, out var fields))
             throw new KvInvalidArgumentException(
                 $"{schema.Describe(index.Name)} is client-side, so it cannot count. Declare it with KvIndex.On.");
         await CheckAsync(cancellationToken).ConfigureAwait(false);
-        var request = query.ToIndexQuery(fields);
+        var request = query.ToIndexQuery(fields, tenant);
         return await (transaction is null
-            ? keys.Indexes.CountAsync(schema.Records, index.Name, request, cancellationToken)
-            : keys.Indexes.CountAsync(transaction, schema.Records, index.Name, request, cancellationToken))
+            ? keys.Indexes.CountAsync(schema.IndexPrefix, index.Name, request, cancellationToken)
+            : keys.Indexes.CountAsync(transaction, schema.IndexPrefix, index.Name, request, cancellationToken))
             .ConfigureAwait(false);
     }
 
@@ -104,8 +106,8 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
         const string Missing = "has not been created. Call BuildIndexesAsync.";
         try
         {
-            var stored =
-                await keys.Indexes.DescribeAsync(schema.Records, index.Name, cancellationToken).ConfigureAwait(false);
+            var stored = await keys.Indexes.DescribeAsync(schema.IndexPrefix, index.Name, cancellationToken)
+                .ConfigureAwait(false);
             return stored.State == KvIndexState.Dropping ? Missing
                 : stored.Definition.Equals(DefinitionOf(index)) ? null
                 : "has another definition in the cluster. Declare the changed index under a new name, and drop the "
@@ -122,9 +124,10 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
         }
     }
 
-    private KvIndexDefinition DefinitionOf(KvIndex<T> index) =>
-        new(schema.Records, index.Name, [.. _fields[index.Name].Select(field => field.Definition)])
-        {
-            IsUnique = index.IsUnique,
-        };
+    private KvIndexDefinition DefinitionOf(KvIndex<T> index)
+    {
+        var fields = _fields[index.Name].Select(field => field.Definition);
+        if (schema.TenantField is { } tenant) fields = fields.Prepend(tenant);
+        return new(schema.IndexPrefix, index.Name, [.. fields]) { IsUnique = index.IsUnique };
+    }
 }
