@@ -79,8 +79,24 @@ public sealed class IndexCommandTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Contains("required", await FailAsync("""put staff/3 {"email":null}""", 1));
     }
 
+    [Fact]
+    public async Task A_per_tenant_index_is_listed_with_its_tenant_and_leaves_out_only_its_own_records()
+    {
+        await RunAsync("put org/eu/acme/files/1 plain");
+        await RunAsync("""put org/eu/acme/users/1 {"login":"Ann"}""");
+        var created = JsonDocument.Parse(await RunAsync("index create org/ login --per-tenant --segments 2 "
+            + "--subprefix users/ --field /login --fold --required --unique -o json")).RootElement;
+
+        Assert.Equal(("tenant:2:users/,/login:folded:required", 0),
+            (created.GetProperty("fields").GetString(), created.GetProperty("records_left_out").GetInt32()));
+        Assert.Equal("org/eu/acme/users/1\n", await RunAsync("index query org/ login eu/acme ann --keys-only"));
+    }
+
     [Theory]
     [InlineData("index create p/ i", "--field")]
+    [InlineData("index create p/ i --field tenant:1 --field /a", "declare it with --per-tenant")]
+    [InlineData("index create p/ i --field /a --subprefix users/", "need --per-tenant")]
+    [InlineData("index create p/ i --field /a --per-tenant --segments 0", "at least 1")]
     [InlineData("index create p/ i --field /age:int", "'int' is not a type")]
     [InlineData("index create p/ i --field /age:integer --lowercase", "needs a field of the type text")]
     [InlineData("index create p/ i --field age", "age")]

@@ -110,6 +110,18 @@ test("an index is queried by equality and by bounds, in pages", async () => {
   await page.close();
 });
 
+test("a per-tenant index is listed with its keys, and queried by its tenant", async () => {
+  await cluster.import([["org/acme/users/1", '{"login": "ann"}'], ["org/zeta/users/1", '{"login": "ann"}']]);
+  await cluster.kvctl("index", "create", "org/", "login", "--per-tenant", "--subprefix", "users/", "--field", "/login");
+  const page = await cluster.open("indexes");
+  await page.getByText("tenant (in the key: */users/)").waitFor();
+  await page.getByRole("link", { name: "login", exact: true }).click();
+  await page.getByLabel("Value of tenant").fill("zeta");
+  await query(page);
+  assert.deepEqual(await rowsWith(page, "zeta/users/1"), [["Key", "login"], ["zeta/users/1", "ann"]]);
+  await page.close();
+});
+
 test("the keyspace is remembered, and an open page stays in its own", async () => {
   await cluster.kvctl("put", "only-here", "1", "--keyspace", "etcd");
   const page = await cluster.open("keys");

@@ -51,6 +51,7 @@ internal static class IndexCommand
         var unique = new Option<bool>("--unique") { Description = "Refuse two records with the same values" };
         var noWait = new Option<bool>("--no-wait") { Description = "Do not wait for the build" };
         foreach (var option in (Option[])[field, lowercase, fold, required, unique, noWait]) command.Add(option);
+        var tenant = new TenantOptions(command);
         return builder.Runs(command, (parsed, context, token) =>
         {
             var (prefix, name) = index.Read(parsed, context);
@@ -59,6 +60,7 @@ internal static class IndexCommand
                 fields = ChangeTexts(fields, lowercase, text => text with { IsLowercase = true });
             if (parsed.GetValue(fold)) fields = ChangeTexts(fields, fold, text => text with { IsFolded = true });
             if (parsed.GetValue(required)) fields = [.. fields.Select(each => each with { IsRequired = true })];
+            if (tenant.Read(parsed) is { } first) fields = [first, .. fields];
             var definition = new KvIndexDefinition(prefix, name, fields) { IsUnique = parsed.GetValue(unique) };
             return context.WithClientAsync(async client =>
             {
@@ -77,23 +79,37 @@ internal static class IndexCommand
             ? [.. fields.Select(field => field.Type == KvIndexFieldType.Text ? change(field) : field)]
             : throw new CommandException(ExitCode.Usage, $"{option.Name} needs a field of the type text");
 
-    /// <summary>Returns null if the number is unknown. The two counts are no snapshot, so writes can skew it.</summary>
+    /// <summary>Returns null if the number is unknown.</summary>
     private static async Task<long?> CountLeftOutAsync(KvClient client, KvIndexStatus status, CommandContext context,
         CancellationToken token)
     {
         if (status is not { State: KvIndexState.Ready, Definition: var index }) return null;
         try
         {
-            var records = await client.CountAsync(KvRange.Prefix(index.Prefix), cancellationToken: token);
-            var indexed = await client.Indexes.CountAsync(index.Prefix, index.Name, query: null, token);
-            WarnIfAllAreLeftOut(index.Name, records, records - indexed, context);
-            return Math.Max(records - indexed, 0);
+            var (records, leftOut) = await CountRecordsAsync(client, index, token);
+            WarnIfAllAreLeftOut(index.Name, records, leftOut, context);
+            return leftOut;
         }
         catch (KvException e)
         {
             context.Console.Error.WriteLine($"kvctl: the index '{index.Name}' could not be counted: {e.Message}");
             return null;
         }
+    }
+
+    /// <summary>The counts are no snapshot, so writes can skew them.</summary>
+    private static async Task<(long Records, long LeftOut)> CountRecordsAsync(KvClient client, KvIndexDefinition index,
+        CancellationToken token)
+    {
+        // A count of the prefix would include the keys that a per-tenant index ignores.
+        if (index.Fields is [{ Type: KvIndexFieldType.Tenant }, ..])
+        {
+            var verified = await client.Indexes.VerifyAsync(index.Prefix, index.Name, token);
+            return (verified.Records, verified.RecordsLeftOut);
+        }
+        var records = await client.CountAsync(KvRange.Prefix(index.Prefix), cancellationToken: token);
+        var indexed = await client.Indexes.CountAsync(index.Prefix, index.Name, query: null, token);
+        return (records, Math.Max(records - indexed, 0));
     }
 
     private static void WarnIfAllAreLeftOut(string name, long records, long leftOut, CommandContext context)

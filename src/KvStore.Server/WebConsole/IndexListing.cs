@@ -3,7 +3,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.WebConsole;
 
 internal sealed record IndexFieldView(string Pointer, IndexFieldType Type, bool Lowercase, bool Each, bool Fold,
-    bool Required);
+    bool Required, uint Segments, string Subprefix);
 
 /// <param name="RecordsEstimate">The approximate number of records during a build, or 0 if it is unknown.</param>
 /// <param name="Failure">The reason why the build has stopped, or null.</param>
@@ -27,6 +27,6 @@ internal static class IndexListing
             definition.Unique, status.State, status.RecordsIndexed, status.RecordsEstimate, status.Failure?.Message);
     }
 
-    private static IndexFieldView ViewOf(IndexField field) =>
-        new(field.Pointer, field.Type, field.Lowercase, field.Each, field.Fold, field.Required);
+    private static IndexFieldView ViewOf(IndexField field) => new(field.Pointer, field.Type, field.Lowercase,
+        field.Each, field.Fold, field.Required, field.Segments, field.Subprefix);
 }

@@ -24,12 +24,15 @@ internal static class IndexJson
         json.WriteString("name", definition.Index.Name);
         json.WriteObjects("fields", definition.Fields, field =>
         {
+            // A tenant has an empty pointer, because the SDKs of earlier releases require the member.
             json.WriteString("pointer", field.Pointer);
             json.WriteString("type", NameOf(field.Type));
             if (field.Lowercase) json.WriteBoolean("lowercase", true);
             if (field.Each) json.WriteBoolean("each", true);
             if (field.Fold) json.WriteBoolean("fold", true);
             if (field.Required) json.WriteBoolean("required", true);
+            if (field.Segments > 0) json.WriteNumber("segments", field.Segments);
+            if (field.Subprefix.Length > 0) json.WriteString("subprefix", field.Subprefix);
         });
         json.WriteBoolean("unique", definition.Unique);
         json.WriteString("state", NameOf(status.State));
@@ -51,7 +54,7 @@ internal static class IndexJson
 
     private static IndexField ReadField(JsonInput json) => new()
     {
-        Pointer = json.Text("pointer") ?? throw json.Missing("pointer"),
+        Pointer = json.Text("pointer") ?? (json.Choice("type") == "tenant" ? "" : throw json.Missing("pointer")),
         Type = json.Choice("type") switch
         {
             null or "text" => IndexFieldType.Text,
@@ -60,10 +63,12 @@ internal static class IndexJson
             "boolean" => IndexFieldType.Boolean,
             "time" => IndexFieldType.Time,
             "uuid" => IndexFieldType.Uuid,
-            _ => throw json.Invalid("type: expected text, integer, number, boolean, time or uuid"),
+            "tenant" => IndexFieldType.Tenant,
+            _ => throw json.Invalid("type: expected text, integer, number, boolean, time, uuid or tenant"),
         },
         Lowercase = json.Flag("lowercase") ?? false, Each = json.Flag("each") ?? false,
         Fold = json.Flag("fold") ?? false, Required = json.Flag("required") ?? false,
+        Segments = (uint)(json.Number("segments", uint.MaxValue) ?? 0), Subprefix = json.Text("subprefix") ?? "",
     };
 
     private static PendingWrite ReadWrite(JsonInput json)

@@ -8,6 +8,8 @@ const comparisons = {
 };
 /** @type {Record<string, string>} */
 const examples = { Time: "2026-03-01T12:00:00Z", Boolean: "true or false" };
+/** @param {IndexFieldInfo} field */
+const labelOf = ({ pointer, type }) => type === "Tenant" ? "tenant" : visible(pointer);
 
 /** @param {View} view @param {IndexInfo[]} indexes The indexes of the page's prefix. */
 export function indexForm({ parameters }, indexes) {
@@ -49,7 +51,7 @@ export function conditionsOf(parameters, fields) {
     const entered = is === "Between" ? [{ is: "AtLeast", value }, { is: "AtMost", value: to }] : [{ is, value }];
     const given = entered.filter(condition => condition.value !== "");
     if (open && given.length > 0)
-      return { conditions, problem: `A condition on ${visible(field.pointer)} needs ${visible(open.pointer)} to equal a `
+      return { conditions, problem: `A condition on ${labelOf(field)} needs ${labelOf(open)} to equal a `
         + "value, because the index is sorted by that field first." };
     conditions.push(...given);
     if (is !== "Equal" || given.length === 0) open ??= field;
@@ -64,10 +66,10 @@ const enteredFor = (position, parameters) => ({
 });
 
 /** @param {IndexFieldInfo} field @param {number} position @param {URLSearchParams} parameters */
-function fieldInputs({ pointer, type }, position, parameters) {
-  const { is, value, to } = enteredFor(position, parameters), label = visible(pointer);
+function fieldInputs(field, position, parameters) {
+  const { is, value, to } = enteredFor(position, parameters), { type } = field, label = labelOf(field);
   const comparison = h("select", { name: `is${position}`, ariaLabel: `Comparison of ${label}` },
-    ...Object.entries(comparisons).filter(([name]) => name !== "StartsWith" || type === "Text")
+    ...Object.entries(comparisons).filter(([name]) => name !== "StartsWith" || type === "Text" || type === "Tenant")
       .map(([name, text]) => h("option", { value: name, selected: name === is }, text)));
   /** @param {string} name @param {string} ariaLabel @param {string} text */
   const input = (name, ariaLabel, text) =>

@@ -29,8 +29,9 @@ const queryLink = ({ keyspace, prefix, name }) =>
   h("a", { href: addressOf("records", { keyspace, prefix: atob(prefix), index: name }), title: "Query this index" }, name);
 
 /** @param {IndexFieldInfo} field */
-const describe = ({ pointer, type, lowercase, each, fold, required }) =>
-  `${visible(pointer)} (${required ? "required " : ""}${each ? "array of " : ""}${fold ? "folded " : lowercase ? "lowercase " : ""}${type.toLowerCase()})`;
+const describe = ({ pointer, type, lowercase, each, fold, required, segments, subprefix }) => type === "Tenant"
+  ? `tenant (in the key: ${"*/".repeat(segments)}${visible(subprefix)})`
+  : `${visible(pointer)} (${required ? "required " : ""}${each ? "array of " : ""}${fold ? "folded " : lowercase ? "lowercase " : ""}${type.toLowerCase()})`;
 
 /** @param {IndexInfo} index */
 function progressOf({ state, recordsIndexed, recordsEstimate, failure }) {

@@ -39,6 +39,7 @@ interface KeyVersion { value: Base64; revision: string; version: number; lease: 
 interface Change { key: Base64; isDelete: boolean; revision: string }
 interface IndexFieldInfo {
   pointer: string; type: string; lowercase: boolean; each: boolean; fold: boolean; required: boolean;
+  segments: number; subprefix: string;
 }
 interface IndexInfo {
   keyspace: string; prefix: Base64; name: string; fields: IndexFieldInfo[]; isUnique: boolean;
