@@ -24,6 +24,7 @@ if [ "${1:-}" = --release ]; then
   [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks/tests/KvStore.SdkPeer/IndexCommands.cs"
   [ -e "$sdks/src/KvStore.Client/KvEditExtensions.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/RecordCommands.cs"
   [ -e "$sdks/src/KvStore.Client/IKvScheduledJobHandler.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/JobCommands.cs"
+  [ -e "$sdks/src/KvStore.Collections/KvTenantCollection.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/TenantCommands.cs"
   [ -e "$sdks/src/KvStore.Client/Recipes/KvDayMatch.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/CronCommands.cs"
 fi
 peer=$sdks/tests/KvStore.SdkPeer/bin/$configuration/net10.0/KvStore.SdkPeer.dll

@@ -20,7 +20,8 @@ export type * from "./options.js";
 export { Queue, type QueueStatus, type TakeOptions, type WorkOptions } from "./queue.js";
 export { ScheduledJob, Scheduler, type Schedule } from "./scheduler.js";
 export {
-  Index, type IndexDefinition, type IndexField, type IndexProblem, type IndexStatus, type IndexVerification,
+  Index, tenantField, type IndexDefinition, type IndexField, type IndexProblem, type IndexStatus,
+  type IndexVerification,
 } from "./secondary-index.js";
 export type { Span, Tracer } from "./tracing.js";
 export { Transaction, type Edit, type PutExpiry } from "./transaction.js";

@@ -9,10 +9,10 @@ import type { Call } from "./wire.js";
 
 /** A field of an index. A record in which it is missing or null is left out, unless it is required. */
 export interface IndexField {
-  /** A JSON Pointer, such as `/address/city`. */
+  /** A JSON Pointer, such as `/address/city`. It is empty for a tenant. */
   pointer: string;
   /** The default is `text`. */
-  type?: "text" | "integer" | "number" | "boolean" | "time" | "uuid";
+  type?: "text" | "integer" | "number" | "boolean" | "time" | "uuid" | "tenant";
   /** Converts stored and queried text to lower case. */
   lowercase?: boolean;
   /** Indexes each element of an array. */
@@ -21,6 +21,19 @@ export interface IndexField {
   fold?: boolean;
   /** Refuses a record in which the field is missing or null. It needs cluster version 7. */
   required?: boolean;
+  /** For a tenant, the number of key segments that form it. The default is 1. */
+  segments?: number;
+  /** For a tenant, the text that follows its slash in the keys of the records. */
+  subprefix?: string;
+}
+
+/**
+ * Returns the first field of a per-tenant index, whose entries are stored with the tenant's records. With the prefix
+ * `t/`, the tenant of `t/acme/users/1` is `acme`. A query gives it as its first value, and a unique index is unique
+ * within each tenant. With the subprefix `users/`, the index ignores `t/acme/files/1`. It needs cluster version 8.
+ */
+export function tenantField(options: Pick<IndexField, "segments" | "subprefix"> = {}): IndexField {
+  return { pointer: "", type: "tenant", segments: 1, ...options };
 }
 
 export interface IndexDefinition {
@@ -100,7 +113,7 @@ export class Index extends IndexReader {
     let json = await this.#send<StatusJson>("create", { ...call, method: "PUT", body: { fields, unique } });
     while (wait && json.state === "building") json = await this.#send("describe", { ...call, method: "GET" });
     if (wait && json.state !== "ready") throw buildError(json);
-    if (wait) await this.#warnIfEmpty(json.name, signal);
+    if (wait) await this.#warnIfEmpty(json, signal);
     return readStatus(this.#transport.prefix, json);
   }
 
@@ -137,11 +150,14 @@ export class Index extends IndexReader {
     return first.existed;
   }
 
-  async #warnIfEmpty(name: string, signal: AbortSignal | undefined): Promise<void> {
+  async #warnIfEmpty({ name, fields }: StatusJson, signal: AbortSignal | undefined): Promise<void> {
     try {
       // The records are read first, so that a concurrent first write causes no warning.
       const records = await readPage(this.#transport, { prefix: this.#prefix }, { limit: 1, keysOnly: true, signal });
-      if (records.items.length > 0 && (await this.query({}, { limit: 1, signal }).next()).done)
+      if (records.items.length === 0 || !(await this.query({}, { limit: 1, signal }).next()).done) return;
+      // Only the cluster can tell the records of tenants from other keys under the prefix.
+      const verify = { method: "POST", path: "/verify", body: {}, signal };
+      if (fields[0]?.type !== "tenant" || (await this.#send<VerificationJson>("verify", verify)).recordsLeftOut)
         this.#transport.warn(`The index '${name}' leaves out all its records. Check the spelling of its fields.`);
     } catch (error) {
       if (!(error instanceof KvError) || signal?.aborted) throw error;

@@ -145,6 +145,10 @@ function indexCommands(client: () => Client) {
   return {
     create_index: async (prefix: string, name: string, fields: IndexField[], unique: boolean) =>
       (await client().index(prefix, name).create({ fields, unique })).state,
+    create_tenant_index: (prefix: string, name: string, segments: number, subprefix: string) =>
+      client().index(prefix, name)
+        .create({ fields: [sdk.tenantField({ segments, subprefix }), { pointer: "/login" }], unique: true })
+        .then(({ fields: [field] }) => [field.type, field.segments, field.subprefix]),
     list_indexes: async (start: string) => (await client().indexes(start)).map(({ prefix, name, state, failure }) =>
       [text(prefix), name, state, failure && [failure.key, failure.otherKey].map(text).sort()]),
     verify_index: (prefix: string, name: string) => client().index(prefix, name).verify()

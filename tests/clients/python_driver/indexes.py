@@ -21,6 +21,11 @@ class IndexCommands(DataCommands):
         definition = [kvstore.IndexField(**field) for field in fields]
         return (await done(self.kv.index(prefix, name).create(*definition, unique=unique))).state
 
+    async def create_tenant_index(self, prefix: str, name: str, segments: int, subprefix: str) -> Any:
+        tenant = kvstore.IndexField.tenant(segments, subprefix=subprefix)
+        stored = (await done(self.kv.index(prefix, name).create(tenant, "/login", unique=True))).fields[0]
+        return [stored.type, stored.segments, stored.subprefix]
+
     async def list_indexes(self, prefix: str) -> Any:
         def failed_keys(failure: Any) -> list[str] | None:
             return sorted([failure.key.decode(), failure.other_key.decode()]) if failure else None

@@ -64,6 +64,23 @@ def a_duplicate_of_any_permitted_length_is_refused_with_its_value(stage: Stage) 
 
 
 @scenario()
+def a_per_tenant_index_is_unique_within_each_tenant(stage: Stage) -> None:
+    kv, prefix, name, ann = stage.kv, f"{stage.name}/", f"i{stage.name}", '{"login": "ann"}'
+    kv.put(f"{prefix}eu/acme/files/1", "not a record")
+    assert kv.create_tenant_index(prefix, name, 2, "users/") == ["tenant", 2, "users/"]
+    assert not [line for line in kv.logs() if name in line and "leaves out all" in line]
+    kv.put(f"{prefix}eu/acme/users/0", '{"Login": "ann"}')
+    kv.create_tenant_index(prefix, name, 2, "users/")
+    assert [line for line in kv.logs() if name in line and "leaves out all" in line]
+    for tenant in ("eu/acme", "us/acme"):
+        stage.rival.put(f"{prefix}{tenant}/users/1", ann)
+    assert kv.violation_of(f"{prefix}us/acme/users/2", ann) == [name, ["us/acme", "ann"]]
+    assert kv.query_index(prefix, name, {"eq": ["eu/acme", "ann"]}, 9, False) == [f"{prefix}eu/acme/users/1"]
+    assert [kv.count_index(prefix, name, where) for where in ({"eq": ["eu/zeta"]}, {})] == [0, 2]
+    kv.drop_index(prefix, name)
+
+
+@scenario()
 def a_query_in_a_transaction_sees_its_writes_and_no_phantom(stage: Stage) -> None:
     kv, prefix = stage.kv, f"{stage.name}/"
     kv.create_index(prefix, "team", [{"pointer": "/team"}], False)

@@ -12,7 +12,7 @@ from ._wire import Json, milliseconds, read_bytes
 # A longer wait repeats the request.
 _POLL = 5
 _PROBLEMS_MAX = 1000
-_FIELD_OPTIONS = ("lowercase", "each", "fold", "required")
+_FIELD_OPTIONS = ("lowercase", "each", "fold", "required", "segments", "subprefix")
 
 
 class Index(IndexReader):
@@ -34,7 +34,7 @@ class Index(IndexReader):
         if wait and status.state != "ready":
             raise _build_error(status)
         if wait:
-            await self._warn_if_empty(status.name)
+            await self._warn_if_empty(status)
         return status
 
     async def status(self) -> IndexStatus:
@@ -60,12 +60,16 @@ class Index(IndexReader):
             progress = await self._send("drop", "POST", "/drop", {}, _POLL)
         return bool(first["existed"])
 
-    async def _warn_if_empty(self, name: str) -> None:
+    async def _warn_if_empty(self, status: IndexStatus) -> None:
+        name, is_per_tenant = status.name, status.fields[0].type == "tenant"
         records = self._transport.prefix.range_query(self._prefix) | {"keysOnly": True}
         try:
             # The records are read first, so that a concurrent first write causes no warning.
             has_records = (await read_page(self._transport, records, 1, None))["items"]
             if has_records and not [entry async for entry in self.query(limit=1)]:
+                # Only the cluster can tell the records of tenants from other keys under the prefix.
+                if is_per_tenant and not (await self._send("verify", "POST", "/verify", {}))["recordsLeftOut"]:
+                    return
                 log.warning("The index '%s' leaves out all its records. Check the spelling of its fields.", name)
         except KvError as error:
             log.info("The index '%s' is ready, but reading it has failed with %s.", name, error.code)
@@ -80,23 +84,25 @@ class Index(IndexReader):
 
 def _field_members(field: IndexField) -> Json:
     """Omits the options that are not set, because earlier nodes refuse the names that they do not know."""
-    return {name: value for name, value in asdict(field).items() if value is not False}
+    return {name: value for name, value in asdict(field).items() if value or name == "pointer"}
 
 
 def read_status(transport: Transport, members: Json) -> IndexStatus:
     return IndexStatus(
         transport.prefix.remove(read_bytes(members, "prefix")),
         members["name"],
-        [
-            IndexField(each["pointer"], each["type"], **{name: name in each for name in _FIELD_OPTIONS})
-            for each in members["fields"]
-        ],
+        [_read_field(each) for each in members["fields"]],
         members["unique"],
         members["state"],
         members["recordsIndexed"],
         members.get("recordsEstimate"),
         _read_problem(transport, members["failure"]) if "failure" in members else None,
     )
+
+
+def _read_field(members: Json) -> IndexField:
+    options = {name: members[name] for name in _FIELD_OPTIONS if name in members}
+    return IndexField(members["pointer"], members["type"], **options)
 
 
 def _read_problem(transport: Transport, members: Json) -> IndexProblem:

@@ -25,8 +25,8 @@ class IndexField:
     """A field of an index. A record in which it is missing or null is left out, unless it is required."""
 
     pointer: str
-    """A JSON Pointer, such as "/address/city"."""
-    type: Literal["text", "integer", "number", "boolean", "time", "uuid"] = "text"
+    """A JSON Pointer, such as "/address/city". It is empty for a tenant."""
+    type: Literal["text", "integer", "number", "boolean", "time", "uuid", "tenant"] = "text"
     _: KW_ONLY
     lowercase: bool = False
     """Converts stored and queried text to lower case."""
@@ -36,6 +36,20 @@ class IndexField:
     """Compares text by Unicode case folding and canonical equivalence. It needs cluster version 7."""
     required: bool = False
     """Refuses a record in which the field is missing or null. It needs cluster version 7."""
+    segments: int = 0
+    """For a tenant, the number of key segments that form it."""
+    subprefix: str = ""
+    """For a tenant, the text that follows its slash in the keys of the records."""
+
+    @staticmethod
+    def tenant(segments: int = 1, *, subprefix: str = "") -> "IndexField":
+        """Returns the first field of a per-tenant index, whose entries are stored with the tenant's records.
+
+        With the prefix "t/", the tenant of t/acme/users/1 is "acme". A query gives it as its first value, and a unique
+        index is unique within each tenant. With the subprefix "users/", the index ignores t/acme/files/1. It needs
+        cluster version 8.
+        """
+        return IndexField("", "tenant", segments=segments, subprefix=subprefix)
 
 
 @dataclass(frozen=True)
