@@ -177,6 +177,26 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backup_keeps_a_local_index_in_a_format_that_earlier_releases_refuse()
+    {
+        var index = new KvIndexDefinition("t/", "name", KvIndexField.Tenant(2, "users/"), new KvIndexField("/name"));
+        await Client.Indexes.CreateAsync(index);
+        await Client.PutAsync("t/eu/acme/users/1", """{"name":"ann"}""");
+        await Client.PutAsync("t/eu/acme/files/1", "not JSON");
+        using var store = new KvBackupStore(_home);
+        await store.CreateBackupAsync(Client);
+        var manifest = Directory.GetFiles(_home, BackupFolder.ManifestName, SearchOption.AllDirectories).Single();
+        Assert.Equal(6, FormatOf(await File.ReadAllTextAsync(manifest)));
+
+        await Client.Keyspaces.CreateAsync("other");
+        await store.RestoreAsync(Client, new() { Prefix = new KvRestorePrefix("t/") { TargetKeyspace = "other" } });
+
+        var indexes = Client.Keyspace("other").Indexes;
+        Assert.Equal(index, Assert.Single(await indexes.ListAsync()).Definition);
+        Assert.Equal(1, await indexes.CountAsync("t/", "name", new() { Equal = ["eu/acme", "ann"] }));
+    }
+
+    [Fact]
     public async Task No_index_is_silently_lost_by_a_drop_in_progress_a_resumed_backup_or_a_restore_of_some_records()
     {
         await Client.Keyspaces.CreateAsync("orders");

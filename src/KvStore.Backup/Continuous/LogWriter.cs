@@ -105,7 +105,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             Number = Last.Number + 1, Written = now > Last.Written ? now : Last.Written, Ranges = ranges,
             PromisedSeconds = retention is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
             HasUsers = users is not null, AllKeyspaces = log.Keyspaces is null, IsExtended = false,
-            Format = Last.Previous is null ? BackupFormat.Of(_saved.Keyspaces) : BackupFormat.Enforced,
+            Format = Math.Max(BackupFormat.Of(_saved.Keyspaces), Last.Previous is null ? 0 : BackupFormat.Enforced),
             Definitions = _saved.Keyspaces,
         };
         // Compare revisions instead of counting writes, because a range split or merge can advance a revision without a

@@ -11,7 +11,7 @@ namespace KvStore.Backup.Files;
 internal sealed record StoredIndexField(string Pointer, string Type, bool Lowercase, bool Each)
 {
     /// <summary>The stored names of the types, in the order of <see cref="KvIndexFieldType"/>.</summary>
-    private static readonly string[] Types = ["text", "integer", "number", "boolean", "time", "uuid"];
+    private static readonly string[] Types = ["text", "integer", "number", "boolean", "time", "uuid", "tenant"];
 
     /// <summary>Whether text is case folded and decomposed. Absent unless it is.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -21,16 +21,26 @@ internal sealed record StoredIndexField(string Pointer, string Type, bool Lowerc
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Required { get; init; }
 
+    /// <summary>The number of segments of a tenant. Absent for other types.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Segments { get; init; }
+
+    /// <summary>The text with which the keys of records continue after their tenant. Absent if it is empty.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Subprefix { get; init; }
+
     public static StoredIndexField Of(KvIndexField field) =>
         new(field.Pointer, Types[(int)field.Type], field.IsLowercase, field.IsArray)
         {
-            Fold = field.IsFolded, Required = field.IsRequired,
+            Fold = field.IsFolded, Required = field.IsRequired, Segments = field.Segments,
+            Subprefix = field.Subprefix.Length > 0 ? field.Subprefix : null,
         };
 
     public KvIndexField ToField() => new(Pointer, (KvIndexFieldType)Array.IndexOf(Types, Type))
     {
-        IsLowercase = Lowercase, IsArray = Each, IsFolded = Fold, IsRequired = Required,
+        IsLowercase = Lowercase, IsArray = Each, IsFolded = Fold, IsRequired = Required, Segments = Segments,
+        Subprefix = Subprefix ?? "",
     };
 
-    public bool IsWellFormed() => Types.Contains(Type);
+    public bool IsWellFormed() => Types.Contains(Type) && Segments >= 0;
 }

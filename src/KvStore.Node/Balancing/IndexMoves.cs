@@ -1,13 +1,14 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Indexes;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Keeps an index in the group of its records, because a write is then one log command. Once the index is large, or its
-/// records span several groups, its ranges are balanced like any others.
+/// Keeps an index in the group of its records, because a write is then one log command. Once a global index is large,
+/// or its records span several groups, its ranges are balanced like any others. A local index follows piece by piece.
 /// </summary>
 internal sealed class IndexMoves(ClusterSurvey survey)
 {
@@ -17,6 +18,7 @@ internal sealed class IndexMoves(ClusterSurvey survey)
     private readonly List<(IndexDescriptor Index, GroupId Home, List<RangeLoadSnapshot> Ranges)> _tied =
     [
         .. from index in survey.Map.Indexes
+           where index.Schema.Tenants is null
            let homes = survey.Map.Ranges.Where(range => range.Keyspace.Value == index.Definition.KeyspaceId
                && range.Keys.Overlaps(index.Schema.Records)).Select(range => range.Group).Distinct().ToList()
            let ranges = survey.Groups.SelectMany(each => each.Ranges)
@@ -24,6 +26,20 @@ internal sealed class IndexMoves(ClusterSurvey survey)
            where homes.Count == 1 && ranges.Sum(range => range.Bytes) <= TiedBytesMax
            select (index, homes[0], ranges),
     ];
+
+    private readonly List<LocalIndexMoves> _local =
+    [
+        .. from index in survey.Map.Indexes
+           where index is { Schema.Tenants: not null, State: not IndexState.Dropping }
+           select new LocalIndexMoves(survey, index),
+    ];
+
+    /// <inheritdoc cref="LocalIndexMoves.Blocker"/>
+    public string? Blocker => _local.Select(index => index.Blocker).FirstOrDefault(blocker => blocker is not null);
+
+    public static PlannedStep Following(IndexDescriptor index, RangeDescriptor range, GroupId home) =>
+        new(BalanceGoal.Placement, range, home,
+            $"range {range.Id} of the index '{index.Definition.Name}' follows its records");
 
     /// <summary>
     /// Returns a candidate for a move with the size and load of the indexes that would follow it, without which a move
@@ -33,6 +49,13 @@ internal sealed class IndexMoves(ClusterSurvey survey)
     {
         var keys = new KeyBounds(part.Part == HandOffPart.Upper ? part.SplitKey : part.Range.Start,
             part.Part == HandOffPart.Lower ? part.SplitKey : part.Range.End);
+        var alone = part;
+        foreach (var index in _local)
+        {
+            if (index.IsTied(part.Range, keys)) return null;
+            var (bytes, load) = index.FollowersOf(alone, keys);
+            part = part with { Bytes = part.Bytes + bytes, Load = part.Load + load };
+        }
         foreach (var (index, _, ranges) in _tied)
         {
             if (index.Id == part.Range.Keyspace) return null;
@@ -49,13 +72,15 @@ internal sealed class IndexMoves(ClusterSurvey survey)
     /// <summary>Makes the indexes follow their records.</summary>
     public void Plan(ClusterSurvey pool, BalancePlanBuilder draft)
     {
-        foreach (var (index, home, ranges) in _tied)
-        {
-            foreach (var range in ranges.Select(range => range.Descriptor))
-                if (!draft.IsFull && range.Group != home && IsFree(range.Group) && IsFree(home))
-                    draft.Add(new PlannedStep(BalanceGoal.Placement, range, home,
-                        $"range {range.Id} of the index '{index.Definition.Name}' follows its records"));
-        }
+        var steps = from tied in _tied
+                    from range in tied.Ranges
+                    where range.Descriptor.Group != tied.Home
+                    select Following(tied.Index, range.Descriptor, tied.Home);
+        var maySplit = survey.Map.Ranges.Count < IndexLimits.RangesForPiecesMax;
+        foreach (var step in steps.Concat(_local.SelectMany(index => index.Steps)))
+            if (!draft.IsFull && (maySplit || step.Part == HandOffPart.Whole) && IsFree(step.Range.Group)
+                && IsFree(step.Target))
+                draft.Add(step);
 
         bool IsFree(GroupId id) => pool.Groups.Any(group => group.Id == id && draft.IsFree(group));
     }

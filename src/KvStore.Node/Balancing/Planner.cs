@@ -25,6 +25,8 @@ internal static class Planner
             }
         }
         var (state, summary) = Explain(survey, policy, draft.Steps);
+        if (state == BalanceState.Balanced && draft.Indexes.Blocker is { } blocker)
+            (state, summary) = (BalanceState.Stuck, blocker);
         return new BalancePlan(draft.Steps, state, summary);
     }
 

@@ -63,7 +63,7 @@ internal static class RangeMerges
 
     /// <summary>
     /// Finds pairs of small adjacent ranges. Ranges that have never been split or moved are excluded, which preserves
-    /// the initial layout of the cluster or keyspace.
+    /// the initial layout of the cluster or keyspace. The layout of an index only reflects that of its records.
     /// </summary>
     private static List<(RangeLoadSnapshot Lower, RangeLoadSnapshot Upper)> SmallNeighbours(ClusterSurvey survey,
         BalancingPolicy policy)
@@ -72,7 +72,8 @@ internal static class RangeMerges
         var pairs = new List<(RangeLoadSnapshot, RangeLoadSnapshot)>();
         foreach (var (first, second) in survey.Map.Ranges.Zip(survey.Map.Ranges.Skip(1)))
         {
-            if (first.Epoch > 1 && second.Epoch > 1 && HandOffRules.Precedes(first, second)
+            if (((first.Epoch > 1 && second.Epoch > 1) || first.Keyspace.IsIndex)
+                && HandOffRules.Precedes(first, second)
                 && ranges.TryGetValue(first.Id, out var lower) && ranges.TryGetValue(second.Id, out var upper)
                 && lower.Bytes + upper.Bytes <= policy.MergeBytesMax)
                 pairs.Add((lower, upper));

@@ -26,14 +26,12 @@ internal sealed record EntrySelection(KeyBounds Keys, bool IsLookup, bool MayRep
         {
             if (hasBounds)
                 throw NodeException.Invalid("a query cannot have both a text prefix and a lower or upper bound");
-            if (fields[leading].Type != IndexFieldType.Text)
-                throw NodeException.Invalid($"a text prefix needs a text field, but {Describe(fields[leading])}");
-            (start, end) = KeyBounds.Prefix([.. equal, .. IndexValues.EncodeTextPrefix(fields[leading], text)]);
+            (start, end) = KeyBounds.Prefix([.. equal, .. EncodePrefix(text, fields[leading])]);
         }
         if (filter.Lower is { } lower) start = lower.IsExclusive ? EntriesOf(lower).End : EntriesOf(lower).Start;
         if (filter.Upper is { } upper) end = upper.IsExclusive ? EntriesOf(upper).Start : EntriesOf(upper).End;
-        return new EntrySelection(DeferredRecords.Exclude(new(Shorten(start), Shorten(end))), filter.IsLookupIn(index),
-            MayRepeatRecords: fields.Skip(leading).Any(field => field.Each));
+        return new EntrySelection(DeferredRecords.Exclude(new(IndexValues.Shorten(start), IndexValues.Shorten(end))),
+            filter.IsLookupIn(index), MayRepeatRecords: fields.Skip(leading).Any(field => field.Each));
 
         KeyBounds EntriesOf(QueryBound bound) => KeyBounds.Prefix([.. equal, .. Encode(bound.Value, fields[leading])]);
     }
@@ -52,11 +50,18 @@ internal sealed record EntrySelection(KeyBounds Keys, bool IsLookup, bool MayRep
             $"the query has the value {string.Concat(value.Text.EnumerateRunes().Take(64))}, but {Describe(field)}"
             + (field.Type is IndexFieldType.Time or IndexFieldType.Uuid ? IndexValues.ExampleOf(TypeOf(field)) : ""));
 
-    /// <summary>Cuts off the bytes of a bound that cannot decide a comparison with any entry.</summary>
-    private static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> bound) =>
-        bound[..Math.Min(bound.Length, IndexLimits.EntryBytesMax + 1)];
+    private static byte[] EncodePrefix(string text, IndexField field) => field.Type switch
+    {
+        IndexFieldType.Text => IndexValues.EncodeTextPrefix(field, text),
+        IndexFieldType.Tenant => IndexValues.EncodeTenantPrefix(field, text)
+            ?? throw NodeException.Invalid($"the text prefix is not the start of a tenant: {Describe(field)}"),
+        _ => throw NodeException.Invalid($"a text prefix needs a text field, but {Describe(field)}"),
+    };
 
-    private static string Describe(IndexField field) => $"the field '{field.Pointer}' has the type {TypeOf(field)}";
+    private static string Describe(IndexField field) => field.Type != IndexFieldType.Tenant
+        ? $"the field '{field.Pointer}' has the type {TypeOf(field)}"
+        : "the first field is a tenant, which is text "
+            + (field.Segments == 1 ? "without a slash" : $"of {field.Segments} parts with slashes between them");
 
     private static string TypeOf(IndexField field) => field.Type.ToString().ToLowerInvariant();
 }

@@ -51,13 +51,14 @@ internal sealed class IndexComparison(IndexSchema schema, ReadAttempt attempt)
     {
         if (keys.IsEmpty) return new VerifyPage(Records: 0, Entries: 0, [], Next: default);
         var (records, _, rest) = await attempt.ScanAsync(Keyspace, keys, ScanOrder.Ascending, KeysMax, BytesMax);
-        var (expected, count, leftOut) = (new List<(byte[] Entry, ByteString Key)>(), 0, 0);
+        var (expected, count, otherKeys, leftOut) = (new List<(byte[] Entry, ByteString Key)>(), 0, 0, 0);
         for (; count < records.Count && expected.Count < KeysMax; count++)
         {
             var key = records[count].Key;
             if (schema.Derive(key.Span, records[count].Value.Span, out var entries) is { } refusal)
                 _problems.Add(new IndexProblem(IndexProblemKind.InvalidRecord, key,
                     IndexSchema.Explain(refusal, records[count].Value.Span).Message));
+            else if (!schema.Covers(key.Span)) otherKeys++;
             else if (entries.Count == 0) leftOut++;
             expected.AddRange(entries.Select(entry => (entry, key)));
         }
@@ -68,7 +69,7 @@ internal sealed class IndexComparison(IndexSchema schema, ReadAttempt attempt)
             if (found is null || !found.Value.Span.SequenceEqual(schema.EntryValueOf(key.Span)))
                 _problems.Add(await ExplainAsync(key, entry, found));
         byte[] next = NextKey(records, count, rest) is { } at ? [InRecords, .. at.Span] : [];
-        return new VerifyPage(count, Entries: 0, _problems, next) { RecordsLeftOut = leftOut };
+        return new VerifyPage(count - otherKeys, Entries: 0, _problems, next) { RecordsLeftOut = leftOut };
     }
 
     /// <summary>Describes a record that lacks an entry, which may belong to another record.</summary>

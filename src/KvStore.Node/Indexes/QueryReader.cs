@@ -30,10 +30,12 @@ internal sealed class QueryReader
 
     /// <summary>The keys that a page may read.</summary>
     public SnapshotScope PageScope =>
-        new([Keyspace, _index.Id], [_index.Schema.Records]) { Entries = _selection.Keys };
+        new([Keyspace, _index.Id], [KeyBounds.Prefix(RecordPrefix)]) { Entries = _selection.Keys };
 
     /// <summary>The keys that a count may read.</summary>
     public SnapshotScope CountScope => CountsEntries ? PageScope with { Keyspaces = [_index.Id] } : PageScope;
+
+    private ReadOnlySpan<byte> RecordPrefix => _index.Schema.RecordPrefixOf(_selection.Keys).Span;
 
     private bool CountsEntries => !_selection.MayRepeatRecords && _buffered.IsEmpty;
 
@@ -144,7 +146,7 @@ internal sealed class QueryReader
         // a key by which it is routed.
         var always = new Compare
         {
-            Key = ByteString.CopyFrom([.. _index.Definition.Prefix.Span, 0]), Version = 0,
+            Key = ByteString.CopyFrom([.. RecordPrefix, 0]), Version = 0,
             Relation = StateMachine.Protos.Commands.CompareRelation.GreaterOrEqual,
         };
         return attempt.ReadSets.Where(read => read.Range.Keyspace == _index.Id)

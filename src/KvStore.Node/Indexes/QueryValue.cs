@@ -13,6 +13,6 @@ internal readonly record struct QueryValue(string Text, bool IsLiteral)
     public static QueryValue Literal(string text) => new(text, IsLiteral: true);
 
     public string ToJson(IndexFieldType type) =>
-        IsLiteral && type is IndexFieldType.Text or IndexFieldType.Time or IndexFieldType.Uuid
+        IsLiteral && type is IndexFieldType.Text or IndexFieldType.Time or IndexFieldType.Uuid or IndexFieldType.Tenant
             ? $"\"{JsonEncodedText.Encode(Text)}\"" : Text;
 }

@@ -25,10 +25,10 @@ internal static class IndexCopies
                 || wanted.Indexes.SequenceEqual(machine.Indexes.Find(keyspace)?.Indexes ?? []))
                 continue;
 
-            // Wait until the group has created the range of a new index, so that no write has to wait for it.
+            // Wait until the group has created its ranges of a new index, so that no write has to wait for them.
             if (Maintained(map, keyspace).Any(index => index.State != IndexState.Dropping
-                && map.Resolve(index.Id, default) is { Epoch: KeyspaceChanges.FirstEpoch } first && first.Group == group
-                && machine.Owned.Find(first.Id) is null))
+                && map.Ranges.Any(range => range.Keyspace == index.Id && range.Group == group
+                    && range.Epoch == KeyspaceChanges.FirstEpoch && machine.Owned.Find(range.Id) is null)))
                 continue;
             yield return wanted;
         }

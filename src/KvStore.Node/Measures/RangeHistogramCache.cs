@@ -30,7 +30,7 @@ internal sealed class RangeHistogramCache
     private readonly Dictionary<RangeId, Sample> _samples = [];
     private long _lastNumber;
 
-    private sealed record Sample(long Number, long Bytes, Revision Revision, int SpreadPrefixes,
+    private sealed record Sample(long Number, long Bytes, Revision Revision, (int Spread, int Indexes) Rules,
         List<KeyBucket> Buckets, RangeDistribution Profile);
 
     /// <summary>
@@ -48,9 +48,13 @@ internal sealed class RangeHistogramCache
             foreach (var range in movable.Select(range => range.Descriptor))
             {
                 if (!_samples.TryGetValue(range.Id, out var sample)) continue;
-                profiles[range.Id] = loads.RequestsOf(range) is not { } requests ? sample.Profile
-                    : RangeDistributionEstimator.WithLoad(sample.Profile, map.Find(range.Keyspace)!.Sharding,
-                        sample.Buckets, requests.ConvertAll(each => each.Key)).WithCrossings(range.Keys, requests);
+                profiles[range.Id] = sample.Profile;
+                if (loads.RequestsOf(range) is not { } requests) continue;
+                var keys = new TenantUnits(map, range.Keyspace)
+                    .Round(requests.ConvertAll(each => each.Key), sample.Buckets);
+                profiles[range.Id] = RangeDistributionEstimator
+                    .WithLoad(sample.Profile, map.Find(range.Keyspace)!.Sharding, sample.Buckets, keys)
+                    .WithCrossings(range.Keys, requests);
             }
         }
         return profiles;
@@ -64,14 +68,16 @@ internal sealed class RangeHistogramCache
         {
             var keyspace = map.Find(descriptor.Keyspace)!;
             var (bytes, revision) = (store.Bytes, store.Revision);
-            if (_samples.TryGetValue(descriptor.Id, out var old) && old.SpreadPrefixes == keyspace.SpreadPrefixes.Count
+            var tenants = new TenantUnits(map, keyspace.Id);
+            var rules = (keyspace.SpreadPrefixes.Count, tenants.IndexCount);
+            if (_samples.TryGetValue(descriptor.Id, out var old) && old.Rules == rules
                 && Math.Abs(bytes - old.Bytes) <= GrowthMax * old.Bytes
                 && revision.Value < old.Revision.Value + RevisionsMax) continue;
             if (budget <= 0) return;
             budget -= Math.Min(store.Keys, KeyHistogram.KeysReadMax);
             if (TryRead(store) is { } buckets)
-                _samples[descriptor.Id] = new Sample(++_lastNumber, bytes, revision, keyspace.SpreadPrefixes.Count,
-                    buckets, RangeDistributionEstimator.OfSize(keyspace.Sharding, buckets));
+                _samples[descriptor.Id] = new Sample(++_lastNumber, bytes, revision, rules, buckets,
+                    RangeDistributionEstimator.OfSize(keyspace.Sharding, tenants.Round(buckets)));
         }
     }
 

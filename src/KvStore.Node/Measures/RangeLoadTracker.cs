@@ -174,13 +174,16 @@ internal sealed class RangeLoadTracker
 
     /// <summary>
     /// Returns the smallest interval with all keys of a write. A write to a record with an index in this group spans
-    /// all records of that index, because the index can stay with only one side of a split.
+    /// all records of that index or of its tenant, because their entries can stay with only one side of a split.
     /// </summary>
     private static KeyBounds SpanOf(List<AccessedKeys> keys, KeyspaceId keyspace, GroupStateMachine machine) => keys
         .Select(use => use.End is { } end ? new KeyBounds(use.Key.Memory, end.Memory) : KeyBounds.Single(use.Key.Span))
         .Concat(from index in machine.Indexes.Of(keyspace)
-                where machine.Owned.HasWhole(index.Id) && keys.Exists(use => use.Writes && index.Covers(use.Key.Span))
-                select index.Records)
+                from use in keys
+                where use.Writes && index.Covers(use.Key.Span)
+                let record = KeyBounds.Single(use.Key.Span)
+                where machine.Owned.HasEntriesOf(index, record)
+                select KeyBounds.Prefix(index.RecordPrefixOf(index.EntriesTouchedBy(record)).Span))
         .Aggregate((a, b) => new KeyBounds(a.Start.Span.SequenceCompareTo(b.Start.Span) <= 0 ? a.Start : b.Start,
             KeyBounds.Reaches(a.End.Span, b.End.Span) ? a.End : b.End));
 }

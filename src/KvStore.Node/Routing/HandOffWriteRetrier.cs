@@ -58,7 +58,8 @@ internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits wait
     /// <summary>Whether writes to a range can change another one, which is itself or belongs to an index.</summary>
     private static bool Feeds(ClusterMap map, RangeDescriptor written, RangeId other) => other == written.Id
         || (map.Find(other) is { } entries && map.FindIndex(entries.Keyspace) is { } index
-            && index.Definition.KeyspaceId == written.Keyspace.Value && index.Schema.Records.Overlaps(written.Keys));
+            && index.Definition.KeyspaceId == written.Keyspace.Value && index.Schema.Records.Overlaps(written.Keys)
+            && index.Schema.EntriesTouchedBy(written.Keys).Overlaps(entries.Keys));
 
     private void Hold(WriteBatch batch, Func<bool> isReady, MonotonicTime? resumeAt = null)
     {

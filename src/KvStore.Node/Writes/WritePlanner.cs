@@ -10,6 +10,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Writes;
 
@@ -47,7 +48,8 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
             return WritePlan.Proposed;
         var transaction = commands.ReadTransaction();
         var uses = AccessedKeys.AllOf(transaction);
-        var isIndexed = uses.Exists(use => remote.Any(index => index.Records.Overlaps(use.Bounds)));
+        var owned = machine.Owned;
+        var isIndexed = uses.Exists(use => remote.Any(index => !owned.HasEntriesOf(index, use.Bounds)));
         // A transaction that apply refuses would lose its reservation.
         if (!transaction.Reservation.IsEmpty) return isIndexed ? WritePlan.Coordinated : WritePlan.Proposed;
         if (!mayPreview || transaction.IndexRepair is not null
@@ -61,6 +63,9 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
     }
 
     private bool IsRemote(IndexSchema index) => !machine.Owned.HasWhole(index.Id);
+
+    private bool HasTenantOf(IndexSchema index, ReadOnlySpan<byte> key) =>
+        index.Tenants is not null && machine.Owned.HasEntriesOf(index, KeyBounds.Single(key));
 
     private bool KeepsRemoteEntries(Transaction transaction)
     {
@@ -77,7 +82,7 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
         JsonText? before = null, after = null;
         foreach (var index in Indexes)
         {
-            if (!index.Covers(key) || !IsRemote(index)) continue;
+            if (!index.Covers(key) || !IsRemote(index) || HasTenantOf(index, key)) continue;
             if (value.Length is 0 or > ComparedBytesMax) return false;
             before ??= ReadStored(key);
             if (before is null) return false;

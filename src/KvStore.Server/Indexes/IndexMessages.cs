@@ -20,7 +20,8 @@ internal static class IndexMessages
             index.Fields.Select(field => new IndexField
             {
                 Pointer = field.Pointer, Type = (IndexFieldType)field.Type, Lowercase = field.Lowercase,
-                Each = field.Each, Fold = field.Fold, Required = field.Required,
+                Each = field.Each, Fold = field.Fold, Required = field.Required, Subprefix = field.Subprefix,
+                Segments = field is { Type: V1.IndexFieldType.Tenant, Segments: 0 } ? 1 : field.Segments,
             }),
         },
     };
@@ -33,7 +34,8 @@ internal static class IndexMessages
             index.Fields.Select(field => new V1.IndexField
             {
                 Pointer = field.Pointer, Type = (V1.IndexFieldType)field.Type, Lowercase = field.Lowercase,
-                Each = field.Each, Fold = field.Fold, Required = field.Required,
+                Each = field.Each, Fold = field.Fold, Required = field.Required, Subprefix = field.Subprefix,
+                Segments = field.Segments,
             }),
         },
     };

@@ -35,7 +35,7 @@ internal sealed class EntryWriter(RangeTable ranges, PreparedTransactionTable pa
             var range = FindOpen(schema.Id, keys.Start.Span);
             if (parts.All.Any(part => part.MayWrite(schema.Id, keys.Start.Span, keys.End.Span)))
                 throw NeedsCoordinator();
-            if (!IndexConditions.Fits(compare, schema, keyspace) || !range.Descriptor.Keys.Covers(keys)
+            if (!IndexConditions.Fits(compare, schema, keyspace, keys) || !range.Descriptor.Keys.Covers(keys)
                 || !IsUnchanged(range, keys, condition.Revision))
                 transaction.Compares[i] = IndexConditions.False(compare);
         }

@@ -40,10 +40,11 @@ internal sealed class ExpiredRecords(RangeTable ranges, LeaseTable leases, Expir
         if (ranges.All.FirstOrDefault(each => each.Descriptor.Id == interval.Range) is not { IsClosed: false } range)
             return null;
         var (keyspace, keys) = (range.Descriptor.Keyspace, interval.Keys.Within(range.Descriptor.Keys));
-        if (!entry.Indexes.Covers(keyspace, keys.Start.Span)) return null;
+        if (!Array.Exists(entry.Indexes.Of(keyspace), schema => schema.Records.Contains(keys.Start.Span))) return null;
         var due = range.Expiries.IndexedKeysDue(keys).Where(IsReady).Take(keysMax)
             .Select(key => new Compare { Key = UnsafeByteOperations.UnsafeWrap(key), Expired = true });
-        var ended = leases.Collecting.KeysIn(keyspace, keys).Where(each => IsReady(each.Key)).Take(keysMax)
+        var ended = leases.Collecting.KeysIn(keyspace, keys)
+            .Where(each => entry.Indexes.Covers(keyspace, each.Key.Span) && IsReady(each.Key)).Take(keysMax)
             .Select(each => new Compare { Key = UnsafeByteOperations.UnsafeWrap(each.Key), Lease = each.Lease.Value });
         var deletion = new Transaction { AcrossRanges = true, Success = { due.Concat(ended).Select(DeleteIf) } };
         return deletion.Success.Count > 0 ? (new RangeRoute(interval.Range, range.Descriptor.Epoch), deletion) : null;

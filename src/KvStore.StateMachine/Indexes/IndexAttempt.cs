@@ -113,7 +113,7 @@ internal sealed class IndexAttempt
         var keys = new KeyBounds(condition.Start.Memory, condition.End.Memory);
         if (_map.FindIndex(new KeyspaceId(condition.IndexId))
                 is { State: IndexState.Ready or IndexState.Building } index
-            && IndexConditions.Fits(_plan.Transaction.Compares[position], index.Schema, _plan.FirstRange.Keyspace)
+            && IndexConditions.Fits(_plan.Transaction.Compares[position], index.Schema, _plan.FirstRange.Keyspace, keys)
             && _map.Resolve(index.Id, keys.Start.Span) is { } range && range.Keys.Covers(keys))
             PartOf(index, range).Add(range, position, keys, condition.Revision);
         else FalseCondition ??= position;

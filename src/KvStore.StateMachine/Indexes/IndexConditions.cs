@@ -8,15 +8,15 @@ namespace KvStore.StateMachine.Indexes;
 internal static class IndexConditions
 {
     /// <summary>
-    /// Returns the condition that no entry of an interval has changed since a revision. Its key lies under the index's
-    /// prefix, and serves only to route and authorize the transaction.
+    /// Returns the condition that no entry of an interval has changed since a revision. Its key is the prefix of the
+    /// records that can have these entries, and serves only to route and authorize the transaction.
     /// </summary>
     /// <param name="index">The index.</param>
     /// <param name="entries">An interval within one range of the index.</param>
     /// <param name="revision">The revision at which that range was read.</param>
     public static Compare Unchanged(IndexDescriptor index, KeyBounds entries, Revision revision) => new()
     {
-        Key = KeyOf(index.Definition),
+        Key = KeyOf(index.Schema, entries),
         IndexUnchanged = new IndexCondition
         {
             IndexId = index.Id.Value, Start = UnsafeByteOperations.UnsafeWrap(entries.Start),
@@ -43,13 +43,14 @@ internal static class IndexConditions
     /// Whether the index belongs to the keyspace and the key by which the condition was authorized. Otherwise the
     /// condition is false.
     /// </summary>
-    public static bool Fits(Compare compare, IndexSchema index, KeyspaceId keyspace) =>
-        index.Definition.KeyspaceId == keyspace.Value && compare.Key == KeyOf(index.Definition);
+    public static bool Fits(Compare compare, IndexSchema index, KeyspaceId keyspace, KeyBounds entries) =>
+        index.Definition.KeyspaceId == keyspace.Value && compare.Key == KeyOf(index, entries);
 
     /// <summary>Returns a condition on the same key that never holds.</summary>
     public static Compare False(Compare compare) =>
         new() { Key = compare.Key, Relation = CompareRelation.Less, Version = 0 };
 
-    private static ByteString KeyOf(IndexDefinition index) =>
-        index.Prefix.IsEmpty ? ByteString.CopyFrom(0) : index.Prefix;
+    private static ByteString KeyOf(IndexSchema index, KeyBounds entries) =>
+        index.RecordPrefixOf(entries) is { IsEmpty: false } prefix
+            ? UnsafeByteOperations.UnsafeWrap(prefix) : ByteString.CopyFrom(0);
 }

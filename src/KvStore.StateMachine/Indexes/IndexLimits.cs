@@ -10,6 +10,14 @@ internal static class IndexLimits
 
     public const int FieldsMax = 8, NameLengthMax = 63, PrefixBytesMax = 256, PointerBytesMax = 256;
 
+    public const int SegmentsMax = 8, SubprefixBytesMax = 256;
+
+    /// <summary>
+    /// Local indexes are not cut into pieces beyond this number of ranges in the cluster, which leaves room for new
+    /// keyspaces and hot spots.
+    /// </summary>
+    public const int RangesForPiecesMax = 960;
+
     /// <summary>The maximum size of an entry's key and value together.</summary>
     public const int EntryBytesMax = 2048;
 

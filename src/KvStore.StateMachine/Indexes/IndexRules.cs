@@ -18,17 +18,28 @@ internal static class IndexRules
             return new(RefusalCode.IndexPrefixTooLong, index.Prefix.Length, IndexLimits.PrefixBytesMax);
         if (index.Fields.Count is 0 or > IndexLimits.FieldsMax)
             return new(RefusalCode.InvalidFieldCount, index.Fields.Count, IndexLimits.FieldsMax);
+        if (IsTenant(index.Fields[^1]) || index.Fields.Skip(1).Any(IsTenant))
+            return new(RefusalCode.MisplacedTenantField);
         return index.Fields.Count(field => field.Each) > 1 ? new(RefusalCode.SeveralArrayFields)
             : index.Fields.Select(Problem).FirstOrDefault(problem => problem is not null);
     }
 
     /// <summary>Returns the feature that the cluster must have before the definition is proposed.</summary>
     public static ClusterFeature FeatureOf(IndexDefinition? index) =>
-        index?.Fields.Any(field => field.Fold || field.Required) == true
-            ? ClusterFeature.FieldOptions : ClusterFeature.Indexes;
+        index?.Fields.Any(IsTenant) == true ? ClusterFeature.LocalIndexes
+        : index?.Fields.Any(field => field.Fold || field.Required) == true ? ClusterFeature.FieldOptions
+        : ClusterFeature.Indexes;
+
+    private static bool IsTenant(IndexField field) => field.Type == IndexFieldType.Tenant;
 
     private static Refusal? Problem(IndexField field)
     {
+        if (IsTenant(field))
+            return field is { Pointer: "", Lowercase: false, Each: false, Fold: false, Required: false }
+                && field.Segments is > 0 and <= IndexLimits.SegmentsMax
+                && Encoding.UTF8.GetByteCount(field.Subprefix) <= IndexLimits.SubprefixBytesMax
+                    ? null
+                    : new(RefusalCode.InvalidTenantField, IndexLimits.SegmentsMax, IndexLimits.SubprefixBytesMax);
         if (Encoding.UTF8.GetByteCount(field.Pointer) > IndexLimits.PointerBytesMax
             || !FieldPointer.IsValid(field.Pointer))
             return new(RefusalCode.InvalidPointer,
@@ -36,6 +47,8 @@ internal static class IndexRules
                 IndexLimits.PointerBytesMax);
         if (field.Type is < IndexFieldType.Text or > IndexFieldType.Uuid)
             return new(RefusalCode.UnknownFieldType, field.Pointer, (int)field.Type);
+        if (field.Segments > 0 || field.Subprefix.Length > 0)
+            return new(RefusalCode.SegmentsWithoutTenant, field.Pointer);
         return (field.Lowercase || field.Fold) && field.Type != IndexFieldType.Text
             ? new(RefusalCode.LowercaseWithoutText, field.Pointer) : null;
     }

@@ -28,8 +28,12 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
     /// <summary>Whether new values are refused until an operator acts, and not only until a build ends.</summary>
     public bool HasFailed { get; init; }
 
-    /// <summary>The keys of the records.</summary>
+    /// <summary>The interval of the records. In a local index, it also contains keys that are not records.</summary>
     public KeyBounds Records { get; } = KeyBounds.Prefix(definition.Prefix.Span);
+
+    /// <summary>The tenants of a local index, or null for a global index.</summary>
+    public TenantKeys? Tenants { get; } =
+        definition.Fields is [{ Type: IndexFieldType.Tenant }, ..] ? new TenantKeys(definition) : null;
 
     /// <summary>Parses a record once for all of its indexes. Returns null if the parser refuses it.</summary>
     public static JsonText? Parse(ReadOnlySpan<byte> value)
@@ -49,7 +53,14 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
         refusal.Code == RefusalCode.RecordNotJson && RecordFlaws.Find(value) is var (flaw, offset)
             ? new(RefusalCode.FlawedRecord, [.. refusal.Arguments, (int)flaw, offset]) : refusal;
 
-    public bool Covers(ReadOnlySpan<byte> key) => key.StartsWith(definition.Prefix.Span);
+    public bool Covers(ReadOnlySpan<byte> key) => Tenants?.IsRecord(key) ?? key.StartsWith(definition.Prefix.Span);
+
+    /// <summary>Returns the entries that a write can change if its keys overlap <see cref="Records"/>.</summary>
+    public KeyBounds EntriesTouchedBy(KeyBounds keys) => Tenants?.EntriesTouchedBy(keys) ?? default;
+
+    /// <summary>Returns the prefix of the records to which an interval of entries can belong.</summary>
+    public ReadOnlyMemory<byte> RecordPrefixOf(KeyBounds entries) =>
+        Tenants?.RecordPrefixOf(entries) is { } prefix ? prefix : definition.Prefix.Memory;
 
     /// <summary>Returns the value of all entries of a record.</summary>
     public ReadOnlySpan<byte> EntryValueOf(ReadOnlySpan<byte> key) => key[definition.Prefix.Length..];
@@ -78,13 +89,14 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
     public Refusal? DeriveParsed(ReadOnlySpan<byte> key, JsonText? document, out List<byte[]> entryKeys)
     {
         entryKeys = [];
+        if (Tenants?.IsRecord(key) == false) return null;
         if (document is null) return Refuse(RefusalCode.RecordNotJson, key);
 
         // The elements of the array field, if there is one, lie between the values of the other fields.
-        byte[] before = [], after = [];
+        byte[] before = Tenants?.Encode(key) ?? [], after = [];
         List<byte[]>? elements = null;
         var isComplete = true;
-        for (var i = 0; i < _pointers.Length; i++)
+        for (var i = Tenants is null ? 0 : 1; i < _pointers.Length; i++)
         {
             var field = definition.Fields[i];
             if (_pointers[i].Find(document) is not { } value || document.IsNull(value))

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using KvStore.Shared.Updates.Json;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -14,7 +15,7 @@ namespace KvStore.StateMachine.Indexes;
 internal static class IndexValues
 {
     private const byte Text = (byte)'s', Integer = (byte)'i', Number = (byte)'f', Boolean = (byte)'b',
-        Time = (byte)'t', Uuid = (byte)'g';
+        Time = (byte)'t', Uuid = (byte)'g', Tenant = (byte)'k';
 
     private const ulong SignBit = 1UL << 63;
     private const int UuidBytes = 16;
@@ -34,8 +35,21 @@ internal static class IndexValues
         (IndexFieldType.Boolean, 'f') => [Boolean, 0],
         (IndexFieldType.Time, '"') => Instant.Parse(JsonStrings.Decode(json)) is { } time ? EncodeTime(time) : null,
         (IndexFieldType.Uuid, '"') => EncodeUuid(JsonStrings.Decode(json)),
+        (IndexFieldType.Tenant, '"') => EncodeTenantText(field, JsonStrings.Decode(json) + '/', isWhole: true),
         _ => null,
     };
+
+    /// <summary>Encodes a tenant with its last slash, or the start of one.</summary>
+    public static byte[] EncodeTenant(IndexField field, ReadOnlySpan<byte> tenant) =>
+        [Tenant, (byte)field.Segments, .. tenant];
+
+    /// <summary>Returns the bytes with which all tenants begin that start with a prefix, or null if none can.</summary>
+    public static byte[]? EncodeTenantPrefix(IndexField field, string prefix) =>
+        EncodeTenantText(field, prefix, isWhole: false);
+
+    /// <summary>Cuts off the bytes of a bound that cannot decide a comparison with any entry.</summary>
+    public static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> bound) =>
+        bound[..Math.Min(bound.Length, IndexLimits.EntryBytesMax + 1)];
 
     /// <summary>Returns the bytes with which all encoded texts begin that start with a prefix.</summary>
     /// <exception cref="ArgumentException">The prefix has an unpaired surrogate.</exception>
@@ -89,6 +103,15 @@ internal static class IndexValues
         return [Text, .. bytes.AsSpan(0, length), .. terminator];
     }
 
+    private static byte[]? EncodeTenantText(IndexField field, string text, bool isWhole)
+    {
+        var bytes = new byte[3 * text.Length];
+        if (Utf8.FromUtf16(text, bytes, out _, out var length, replaceInvalidSequences: false) != OperationStatus.Done)
+            return null;
+        var end = TenantKeys.LengthOf(bytes.AsSpan(0, length), field.Segments);
+        return end == length || (end == 0 && !isWhole) ? EncodeTenant(field, bytes.AsSpan(0, length)) : null;
+    }
+
     /// <summary>Accepts a fraction of zeros too, because some serializers write 42 as 42.0.</summary>
     private static byte[]? EncodeInteger(ReadOnlySpan<byte> json)
     {
@@ -135,6 +158,10 @@ internal static class IndexValues
             var text = Encoding.UTF8.GetString(utf8) + (end < 0 ? Ellipsis : "");
             return (Encoding.UTF8.GetString(JsonStrings.Encode(text)), end < 0 ? bytes.Length : end + 1);
         }
+        if (type == Tenant && !bytes.IsEmpty)
+            return TenantKeys.LengthOf(bytes[1..], bytes[0]) is > 0 and var length
+                ? (Encoding.UTF8.GetString(JsonStrings.Encode(Encoding.UTF8.GetString(bytes[1..length]))), 1 + length)
+                : null;
         if (type == Boolean && !bytes.IsEmpty) return (bytes[0] == 0 ? "false" : "true", 1);
         if (type == Uuid && bytes.Length >= UuidBytes)
             return ($"\"{new Guid(bytes[..UuidBytes], bigEndian: true)}\"", UuidBytes);

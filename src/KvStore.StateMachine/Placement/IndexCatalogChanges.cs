@@ -79,14 +79,22 @@ internal static class IndexCatalogChanges
             return new(RefusalCode.TooManyIndexes, IndexLimits.PerClusterMax);
 
         // The most indexes cover either the new prefix or a longer one that begins with it.
-        var prefixes = others.Select(index => index.Definition).Where(other => other.KeyspaceId == wanted.KeyspaceId)
-            .Select(other => other.Prefix).ToList();
-        var full = prefixes.Append(wanted.Prefix).FirstOrDefault(longer => longer.Span.StartsWith(wanted.Prefix.Span)
-            && prefixes.Count(prefix => longer.Span.StartsWith(prefix.Span)) >= IndexLimits.PerPrefixMax);
+        var all = others.Select(index => index.Definition).Where(other => other.KeyspaceId == wanted.KeyspaceId)
+            .Append(wanted).ToList();
+        var full = all.Select(index => index.Prefix).FirstOrDefault(longer => longer.Span.StartsWith(wanted.Prefix.Span)
+            && MostOnOneKey(all.Where(index => longer.Span.StartsWith(index.Prefix.Span))) > IndexLimits.PerPrefixMax);
         return full is null ? null : new(RefusalCode.TooManyIndexesOnPrefix, full.Span, IndexLimits.PerPrefixMax);
     }
 
-    /// <summary>Adds the index's keyspace, with one range in the group where its records begin.</summary>
+    /// <summary>Local indexes with the same tenants share no record if their subprefixes exclude each other.</summary>
+    private static int MostOnOneKey(IEnumerable<IndexDefinition> indexes) => indexes
+        .GroupBy(index => (index.Prefix, index.Fields[0].Segments), index => index.Fields[0].Subprefix)
+        .Sum(kinds => kinds.Max(longer => kinds.Count(kind => longer.StartsWith(kind, StringComparison.Ordinal))));
+
+    /// <summary>
+    /// Adds the index's keyspace. A local index gets a range for each of its pieces if the cluster has room for them.
+    /// Any other index gets one range, in the group where its records begin.
+    /// </summary>
     private static MapChange Add(ClusterMap map, KeyspaceDescriptor owner, IndexRecord record)
     {
         var definition = record.Definition;
@@ -97,13 +105,18 @@ internal static class IndexCatalogChanges
             Placement = owner.Placement,
             Index = new IndexRecord(record) { Progress = new IndexProgress { IndexId = id.Value } },
         };
-        var range = new RangeDescriptor(new RangeId(map.LastRange.Value + 1), KeyspaceChanges.FirstEpoch,
-            map.Resolve(owner.Id, definition.Prefix.Span)!.Group, id, default, default)
+        var schema = new IndexSchema(id, definition);
+        var pieces = schema.Tenants is null ? [] : IndexPiece.AllOf(map, schema);
+        if (pieces.Count == 0 || map.Ranges.Count + pieces.Count > IndexLimits.RangesForPiecesMax)
+            pieces = [new IndexPiece(default, map.Resolve(owner.Id, definition.Prefix.Span)!.Group)];
+        var ranges = pieces.Select((piece, i) => new RangeDescriptor(new RangeId(map.LastRange.Value + 1 + (ulong)i),
+            KeyspaceChanges.FirstEpoch, piece.Home, id, i == 0 ? default : piece.Entries.Start,
+            i == pieces.Count - 1 ? default : pieces[i + 1].Entries.Start)
         {
             Colocation = keyspace.Colocation,
-        };
-        return MapChange.To(
-            map.Next(keyspaces: [.. map.Keyspaces, keyspace], ranges: [.. map.Ranges, range], lastRange: range.Id),
+        }).ToList();
+        return MapChange.To(map.Next(
+            keyspaces: [.. map.Keyspaces, keyspace], ranges: [.. map.Ranges, .. ranges], lastRange: ranges[^1].Id),
             id.Value);
     }
 }

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
@@ -14,6 +15,25 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 
     /// <summary>Whether the ranges cover all keys of a keyspace.</summary>
     internal bool HasWhole(KeyspaceId keyspace) => Whole.Contains(keyspace);
+
+    /// <summary>Whether the ranges have all entries that a write of these keys can change.</summary>
+    internal bool HasEntriesOf(IndexSchema index, KeyBounds keys)
+    {
+        if (!index.Records.Overlaps(keys) || HasWhole(index.Id)) return true;
+        if (index.Tenants is null) return false;
+        var entries = index.EntriesTouchedBy(keys);
+        if (entries.IsEmpty) return true;
+        for (var range = Resolve(index.Id, entries.Start); range is not null; range = Resolve(index.Id, range.End))
+            if (KeyBounds.Reaches(range.End.Span, entries.End.Span)) return true;
+        return false;
+    }
+
+    private RangeDescriptor? Resolve(KeyspaceId keyspace, ReadOnlyMemory<byte> key)
+    {
+        for (var i = 0; i < All.Count; i++)
+            if (All[i].Descriptor is var range && range.Keyspace == keyspace && range.Contains(key.Span)) return range;
+        return null;
+    }
 
     /// <summary>Ranges do not overlap, so they cover their keyspace if every end is also a start.</summary>
     private HashSet<KeyspaceId> Whole => field ??=

@@ -264,6 +264,9 @@ internal enum RefusalCode
     IndexIsBeingDropped = 1109,
     TooManyIndexes = 1110,
     TooManyIndexesOnPrefix = 1111,
+    MisplacedTenantField = 1112,
+    InvalidTenantField = 1113,
+    SegmentsWithoutTenant = 1114,
 
     // Writes under an indexed prefix. The arguments of codes 1120 to 1123 begin with the index's name and the key.
     RecordNotJson = 1120,

@@ -120,6 +120,13 @@ internal static class RefusalMessages
         RefusalCode.InvalidPointer => "'{0}' is not a JSON Pointer of at most {1} bytes, such as /address/city",
         RefusalCode.UnknownFieldType => "the field {0} has the unknown type {1}",
         RefusalCode.LowercaseWithoutText => "the field {0} cannot be lowercased or folded, because it is not text",
+        RefusalCode.MisplacedTenantField =>
+            "only the first field of an index can be a tenant, and a field of the record must follow it",
+        RefusalCode.InvalidTenantField =>
+            "a tenant field must have 1 to {0} segments, a subprefix of at most {1} bytes, and no pointer or other "
+            + "option",
+        RefusalCode.SegmentsWithoutTenant =>
+            "the field {0} cannot have segments or a subprefix, because it is not a tenant",
         RefusalCode.SeveralArrayFields => "an index can have at most one field that is an array",
         RefusalCode.KeyspaceCannotBeIndexed => "'{0}' is an etcd keyspace or is internal, so it cannot have indexes",
         RefusalCode.IndexExists =>

@@ -16,6 +16,13 @@ internal static class Accounts
     public static IndexDefinition ByTag =>
         new(Index("tag", new IndexField { Pointer = "/tags", Each = true })) { Unique = false };
 
+    /// <summary>A unique index on the email addresses of the records "acct/TENANT/users/...".</summary>
+    public static IndexDefinition ByTenantEmail =>
+        Index("local", Tenant(subprefix: "users/"), new IndexField { Pointer = "/email", Required = true });
+
+    public static IndexField Tenant(uint segments = 1, string subprefix = "") =>
+        new() { Type = IndexFieldType.Tenant, Segments = segments, Subprefix = subprefix };
+
     public static IndexDefinition Index(string name, params IndexField[] fields) => new()
     {
         KeyspaceId = KeyspaceId.Default.Value, Prefix = Bytes("acct/"), Name = name, Unique = true, Fields = { fields },

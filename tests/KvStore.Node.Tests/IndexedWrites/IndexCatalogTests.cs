@@ -35,7 +35,7 @@ public sealed class IndexCatalogTests
     }
 
     [Fact]
-    public void A_folded_or_required_field_needs_cluster_version_7()
+    public void A_folded_required_or_tenant_field_needs_its_cluster_version()
     {
         using var world = new VirtualCluster(3);
         world.Network.Filter = EarlierReleases.SayNothingOfVersions;
@@ -48,6 +48,41 @@ public sealed class IndexCatalogTests
             Assert.Contains("requires version 7",
                 Assert.Throws<NodeException>(() => world.Run(creating)).Message, StringComparison.Ordinal);
         }
+        var local = world.Up.First().Node.Indexes.CreateAsync(ByTenantEmail, world.SoonEnough);
+        Assert.Contains("requires version 8",
+            Assert.Throws<NodeException>(() => world.Run(local)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_tenant_is_the_first_of_several_fields_and_has_only_its_own_options()
+    {
+        var text = new IndexField { Pointer = "/a" };
+        IndexField[][] misplaced = [[Tenant()], [text, Tenant(), text], [Tenant(), Tenant(), text]];
+        Assert.All(misplaced, fields => Assert.Equal(RefusalCode.MisplacedTenantField, RefusalOf(fields)));
+        IndexField[] invalid =
+        [
+            Tenant(0), Tenant(9), Tenant(1, new string('é', 129)), new(Tenant()) { Pointer = "/a" },
+            new(Tenant()) { Required = true }, new(Tenant()) { Fold = true }, new(Tenant()) { Each = true },
+        ];
+        Assert.All(invalid, tenant => Assert.Equal(RefusalCode.InvalidTenantField, RefusalOf(tenant, text)));
+        Assert.Equal(RefusalCode.SegmentsWithoutTenant, RefusalOf(new IndexField(text) { Segments = 1 }));
+        Assert.Equal(RefusalCode.SegmentsWithoutTenant, RefusalOf(new IndexField(text) { Subprefix = "a" }));
+        Assert.Null(RefusalOf(Tenant(8, new string('é', 128)), text));
+
+        RefusalCode? RefusalOf(params IndexField[] fields) => Create(Index("x", fields)).Refusal?.Code;
+    }
+
+    [Fact]
+    public void Local_indexes_of_different_kinds_of_record_do_not_share_the_limit_of_a_key()
+    {
+        for (var i = 0; i < IndexLimits.PerPrefixMax; i++) Assert.Null(RefusalOf($"n{i}", Tenant(1, "users/")));
+        Assert.Null(RefusalOf("orders", Tenant(1, "orders/")));
+        Assert.All([Tenant(1, "users/eu/"), Tenant(1, "u"), Tenant(2, "orders/")],
+            tenant => Assert.Equal(RefusalCode.TooManyIndexesOnPrefix, RefusalOf("more", tenant)));
+        Assert.Equal(RefusalCode.TooManyIndexesOnPrefix, Create(ByEmail).Refusal?.Code);
+
+        RefusalCode? RefusalOf(string name, IndexField tenant) =>
+            Create(Index(name, tenant, new IndexField { Pointer = "/a" })).Refusal?.Code;
     }
 
     [Fact]

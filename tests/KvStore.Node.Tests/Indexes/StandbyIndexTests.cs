@@ -50,6 +50,27 @@ public sealed class StandbyIndexTests : IDisposable
         Assert.Equal(CommandStatus.Ok, Insert("dan").Status);
     }
 
+    [Fact]
+    public void A_local_index_is_built_and_maintained_in_both_groups_and_is_enforced_after_a_promotion()
+    {
+        Replay(("1a/users/1", User("cy")), ("3a/users/1", User("dan")));
+        _cluster.World.Run(_cluster.Caller().Indexes.DropAsync(Named("email"), _cluster.World.SoonEnough,
+            _cluster.World.SoonEnough, followerFence: 1));
+        _cluster.World.Run(_cluster.Caller().Indexes.CreateAsync(ByTenantEmail, _cluster.World.SoonEnough,
+            followerFence: 1, IndexOrigin.RestoredEnforced));
+        EndStep();
+        var index = _cluster.AwaitBuild("local");
+
+        Replay(("3a/users/2", User("dan")), ("3a/users/1", User("cy")), ("3a/files/1", "not JSON"));
+        EndStep();
+        Assert.Equal("3a/users/1 3a/users/2", _cluster.QueryAll(By("local", "3a")));
+        Promote();
+
+        Assert.Equal((index.Id, 3), (_cluster.AwaitBuild("local").Id, _cluster.Count(By("local")).Count));
+        var duplicate = _cluster.SendAsync("acct/1a/", Put("acct/1a/users/2", User("cy")));
+        Assert.Equal(NodeErrorReason.UniqueViolation, ErrorOf(_cluster.World.Run(duplicate)).Reason);
+    }
+
     [Theory]
     [InlineData("""{"email":"ANN"}""")]
     [InlineData("""{"email":1}""")]
