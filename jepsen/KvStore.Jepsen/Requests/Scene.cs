@@ -35,6 +35,8 @@ internal static class Scene
             Index(keyspace, "files/", "b", unique: false, new() { Pointer = "/tags", Each = true, Lowercase = true },
                 new() { Pointer = "/at", Type = IndexFieldType.Time }),
             Index(keyspace, "z/", "a", unique: true, new IndexField { Pointer = "/n", Type = IndexFieldType.Integer }),
+            Index(keyspace, "files/", "root", unique: true, new() { Type = IndexFieldType.Tenant, Subprefix = "3" },
+                new() { Pointer = "/n", Type = IndexFieldType.Integer }),
         }
         select call,
         ("Lease/Grant", new LeaseGrantRequest { TtlMs = 60_000, Keyspace = "system", NearKey = Bytes("lock/a") }),

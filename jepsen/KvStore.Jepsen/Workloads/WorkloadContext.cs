@@ -1,3 +1,4 @@
+using KvStore.Client;
 using KvStore.Jepsen.Nemeses;
 using KvStore.Jepsen.Processes;
 using KvStore.Jepsen.Recording;
@@ -19,6 +20,9 @@ internal sealed record WorkloadContext(ClusterClient Client, Recorder Recorder, 
 
     /// <summary>Adjusts the choices of clients that pick a node for each request.</summary>
     public FollowerRouting Routing { get; } = new(Started?.Nodes.Count ?? 1);
+
+    /// <summary>A client of the standby that a workload has promoted, so that other workloads can check it.</summary>
+    public KvClient? Promoted { get; set; }
 
     /// <inheritdoc cref="ProcessCluster.Endpoints"/>
     public IReadOnlyList<string> Endpoints => Cluster.Endpoints;

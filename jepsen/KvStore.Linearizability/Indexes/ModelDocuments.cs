@@ -32,7 +32,8 @@ public static class ModelDocuments
 
     private static string Compose(Func<int, int> next, long stamp, IEnumerable<ModelField> fields)
     {
-        var members = fields.Select(field => $",\"{field.Member}\":" + (next(10) == 0 ? "null"
+        var members = fields.Where(field => field.Type != ModelFieldType.Tenant).Select(field => $",\"{field.Member}\":"
+            + (next(10) == 0 ? "null"
             : field.IsArray ? $"[{string.Join(',', Enumerable.Range(0, next(4)).Select(_ => field.Draw(next)))}]"
             : field.Draw(next)));
         return $$"""{"stamp":{{stamp}}{{string.Concat(members)}}}""";

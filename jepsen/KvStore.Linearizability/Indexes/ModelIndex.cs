@@ -34,16 +34,35 @@ public sealed record ModelIndex(string Name, params ModelField[] Fields)
         "\"José\"", "\"JOSE\\u0301\"", "\"jose\"", "\"ΝΙΚΟΣ\"", "\"νικος\"", "\"Weiß\"", "\"WEISS\"", "\"ann\"",
         "\"Bo\"", "\"\"") { IsFolded = true, IsRequired = true }) { IsUnique = true };
 
+    /// <summary>Tenants in the order of their keys. The name of one is a prefix of the others.</summary>
+    public static IReadOnlyList<string> Tenants { get; } = ["t-1", "t", "t1"];
+
+    /// <summary>An index on lower-cased handles, which are unique within each tenant.</summary>
+    public static ModelIndex Handles { get; } = new("handle", TenantField(""),
+        new ModelField("handle", ModelFieldType.Text, "\"ann\"", "\"ANN\"", "\"bo\"", "\"cy\"", "\"dee\"", "\"\"")
+        {
+            IsLowercase = true,
+        }) { IsUnique = true };
+
+    /// <summary>The indexes that are local to a tenant, which need cluster version 8.</summary>
+    public static IReadOnlyList<ModelIndex> Local { get; } =
+    [
+        Handles,
+        new("teams", TenantField("s"),
+            new ModelField("teams", ModelFieldType.Text, "\"a\"", "\"ab\"", "\"b\"") { IsArray = true }),
+    ];
+
     public bool IsUnique { get; init; }
 
-    public static ModelIndex Find(string name) => All.Append(Logins).FirstOrDefault(index => index.Name == name)
+    public static ModelIndex Find(string name) =>
+        All.Append(Logins).Concat(Local).FirstOrDefault(index => index.Name == name)
         ?? throw new FormatException($"there is no index \"{name}\"");
 
     /// <summary>Returns the field values of each entry. A value that is not a JSON object has no entries.</summary>
-    public IEnumerable<IComparable[]> EntriesOf(string value) =>
-        value.StartsWith('{') && JsonNode.Parse(value) is JsonObject document
-            ? Fields.Aggregate((IEnumerable<IComparable[]>)[[]], (entries, field) =>
-                entries.SelectMany(entry => field.ValuesIn(document).Select(next => entry.Append(next).ToArray())))
+    public IEnumerable<IComparable[]> EntriesOf(KeyValuePair<string, string> record) =>
+        record.Value.StartsWith('{') && JsonNode.Parse(record.Value) is JsonObject document
+            ? Fields.Aggregate((IEnumerable<IComparable[]>)[[]], (entries, field) => entries.SelectMany(
+                entry => field.ValuesIn(record.Key, document).Select(next => entry.Append(next).ToArray())))
             : [];
 
     /// <summary>Whether a JSON value lacks a required field, or has null for it.</summary>
@@ -56,11 +75,14 @@ public sealed record ModelIndex(string Name, params ModelField[] Fields)
         if (!IsUnique) return null;
         var holders = new SortedDictionary<IComparable[], KeyValuePair<string, string>>(EntryOrder);
         foreach (var record in records)
-        foreach (var entry in EntriesOf(record.Value))
+        foreach (var entry in EntriesOf(record))
             if (!holders.TryAdd(entry, record)) return $"{holders[entry]} and {record} have the same {Name}";
         return null;
     }
 
     internal static Comparer<IComparable[]> EntryOrder { get; } = Comparer<IComparable[]>.Create(
         (left, right) => left.Zip(right, ModelField.Compare).FirstOrDefault(order => order != 0));
+
+    private static ModelField TenantField(string subprefix) =>
+        new(subprefix, ModelFieldType.Tenant, [.. Tenants.Select(tenant => $"\"{tenant}\"")]);
 }

@@ -43,7 +43,7 @@ public sealed record ModelQuery(string Index, params string[] Equal)
     public List<Record> Select(IEnumerable<Record> records)
     {
         var matches = records
-            .SelectMany(record => ModelIndex.Find(Index).EntriesOf(record.Value).Where(Matches),
+            .SelectMany(record => ModelIndex.Find(Index).EntriesOf(record).Where(Matches),
                 (record, entry) => (Record: record, Entry: entry))
             .OrderBy(match => match.Entry, ModelIndex.EntryOrder)
             .ThenBy(match => match.Record.Key, StringComparer.Ordinal).Select(match => match.Record);

@@ -163,8 +163,8 @@ internal static class IndexCommands
     private static async Task<string> AuditAsync(IKvKeyspace keyspace, KvIndexDefinition index)
     {
         var result = await CompareAsync(keyspace, index, new ModelQuery(index.Name), size: 100);
-        var entries = (await keyspace.ReadRecordsAsync(index.Prefix.ToString())).Values
-            .Sum(value => ModelIndex.Find(index.Name).EntriesOf(value).Count());
+        var entries = (await keyspace.ReadRecordsAsync(index.Prefix.ToString()))
+            .Sum(record => ModelIndex.Find(index.Name).EntriesOf(record).Count());
         var verified = await keyspace.Indexes.VerifyAsync(index.Prefix, index.Name);
         return verified.ProblemCount == 0 && verified.Entries == entries ? result : throw new ViolationException(
             $"{index.Name} should have {entries} entries, but has {verified}: {string.Join(", ", verified.Problems)}");

@@ -22,6 +22,7 @@ internal static class StackCommand
             "Skips the seeds of other procedures"),
         LastingOption = Command.Line.Choice<string?>("--lasting", null, [.. FaultList.Nameable.Select(f => f.Name)],
             "Replaces the lasting fault that the seed would choose"),
+        WorkloadOption = Command.Line.Text("--workload", "Skips the seeds without this workload, such as Indexes"),
         PlantOption = Command.Line.Text("--plant", "Enables a planted bug"),
         PlantsOption = Command.Line.Text("--plants", "Requires that the gate's seeds find these planted bugs, or all");
     private static readonly Option<bool>
@@ -34,6 +35,8 @@ internal static class StackCommand
         var procedure = parsed.GetValue(ProcedureOption);
         var seeds =
             Command.SeedsOf(parsed).Where(seed => procedure is null || ProcedureList.Of(seed).Name == procedure);
+        if (parsed.GetValue(WorkloadOption) is { } workload)
+            seeds = seeds.Where(seed => new StackRun(seed, trace: null).Runs(workload));
         if (parsed.GetValue(PlantsOption) is not { } names) return RunSeedsAsync(parsed, seeds);
         var bugs = names == "all" ? Plants.All.Where(bug => bug.IsInStack) : PlantCommand.Parse(names);
         return new StackPlants([.. bugs], [.. seeds.TakeWhile(seed => seed < GateSeeds)])

@@ -47,9 +47,12 @@ internal sealed class StackRun
         var watches = _workloads.Exists(each => each is Watches) || random.Chance(25);
         _workloads =
             [.. _workloads.Union(all.Where(each => each is Overviews || (watches && each is Watches or RangeMoves)))];
+        if (Runs(nameof(Indexes))) _workloads.Add(new TenantMoves(world) { Merges = !watches });
     }
 
     public TimeSpan Simulated => _world.Now;
+
+    public bool Runs(string workload) => _workloads.Exists(each => each.GetType().Name == workload);
 
     public override string ToString() => $"{_procedureName}, "
         + $"{string.Join('+', _workloads.Select(workload => workload.GetType().Name))}, "
@@ -102,6 +105,10 @@ internal sealed class StackRun
         foreach (var caller in callers) await caller.Client.DisposeAsync();
         _phase = $"the end of the procedure {_procedureName}";
         await _procedure.AfterwardsAsync();
+        if (_world.Sites is not [_, var copy]) return;
+        _phase = "the check of the second site";
+        await using var successor = _world.Connect(copy);
+        foreach (var workload in _workloads) await workload.CheckCopyAsync(successor);
     }
 
     private async Task SpreadZonesAsync()

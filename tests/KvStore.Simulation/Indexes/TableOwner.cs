@@ -102,7 +102,7 @@ internal sealed class TableOwner(SimulatedClient client, IndexedTable table)
             stored.AddRange(snapshot.Scan(default, default)
                 .Select(entry => table.Prefix + System.Text.Encoding.UTF8.GetString(entry.Value.Span)));
         }
-        var expected = records.SelectMany(record => index.EntriesOf(record.Value), (record, _) => record.Key).ToList();
+        var expected = records.SelectMany(index.EntriesOf, (record, _) => record.Key).ToList();
         stored.Sort(StringComparer.Ordinal);
         if (!stored.SequenceEqual(expected))
             table.Report($"{index.Name} has entries for [{string.Join(", ", stored)}] "

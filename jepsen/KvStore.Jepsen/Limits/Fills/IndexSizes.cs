@@ -13,6 +13,7 @@ internal sealed class IndexSizes : ILimit
 {
     private const string Keyspace = "indexed", Crowded = "crowded/", Largest = Crowded + "k";
     private const int PerCluster = 128, PerPrefix = 16, Fields = 8, PrefixBytes = 256, PointerBytes = 256;
+    private const int Segments = 8, SubprefixBytes = 256;
     private const int EntryBytes = 2048, Entries = 1000, RecordBytes = 1 << 20, ChangedBytes = 3 << 20;
 
     /// <summary>The encoding of a text adds two bytes, and an entry has its record's one-byte name twice.</summary>
@@ -27,10 +28,13 @@ internal sealed class IndexSizes : ILimit
         await ExpectAsync(Invalid, $"{PrefixBytes}", () => DeclareAsync(sdk, 0, prefixBytes: PrefixBytes + 1));
         await ExpectAsync(Invalid, $"{PointerBytes}", () => DeclareAsync(sdk, 0, pointerBytes: PointerBytes + 1));
         await ExpectAsync(Invalid, $"1 to {Fields}", () => DeclareAsync(sdk, 0, fields: Fields + 1));
+        await ExpectAsync(Invalid, $"{Segments}", () => DeclareLocalAsync(sdk, Segments + 1, SubprefixBytes));
+        await ExpectAsync(Invalid, $"{SubprefixBytes}", () => DeclareLocalAsync(sdk, Segments, SubprefixBytes + 1));
+        await DeclareLocalAsync(sdk, Segments, SubprefixBytes);
         await LimitClients.RepeatAsync(PerPrefix, PerPrefix, i => sdk.Indexes.CreateAsync(new(Crowded, $"i{i}", Tags)));
         await ExpectAsync(Precondition, $"limit of {PerPrefix}",
             () => sdk.Indexes.CreateAsync(new(Largest, "i", Tags)));
-        await LimitClients.RepeatAsync(PerCluster - PerPrefix, 16, i => DeclareAsync(sdk, i));
+        await LimitClients.RepeatAsync(PerCluster - PerPrefix - 1, 16, i => DeclareAsync(sdk, i));
 
         await PutAsync(sdk, "{}".PadRight(RecordBytes));
         await ExpectAsync(Precondition, $"{RecordBytes}", () => PutAsync(sdk, "{}".PadRight(RecordBytes + 1)));
@@ -64,6 +68,9 @@ internal sealed class IndexSizes : ILimit
         int pointerBytes = PointerBytes, int fields = Fields) => sdk.Indexes.CreateAsync(
         new($"empty-{number}/".PadRight(prefixBytes, '.'), new string('n', 63),
             [.. Enumerable.Range(0, fields).Select(i => new KvIndexField($"/{i}".PadRight(pointerBytes, '.')))]));
+
+    private static Task<KvIndexStatus> DeclareLocalAsync(IKvKeyspace sdk, int segments, int subprefixBytes) =>
+        sdk.Indexes.CreateAsync(new("t/", "local", KvIndexField.Tenant(segments, new('s', subprefixBytes)), Tags));
 
     private static string Document(int entries, int entryBytes, char letter) => $$"""{"tags":[{{string.Join(',',
         Enumerable.Range(0, entries).Select(i => $"\"{$"{i}".PadRight(entryBytes - Overhead, letter)}\""))}}]}""";

@@ -23,7 +23,7 @@ internal static partial class Vocabulary
     private static readonly string[]
         Names = ["a", "a", "a", "a", "b", "root", new('n', 63)],
         Prefixes = ["files/", "files/", "files/", "a/", "z/"],
-        Keys = [.. from prefix in Prefixes from rest in new[] { "1", "2", "3", new('é', 60) } select prefix + rest],
+        Keys = [.. from prefix in Prefixes from rest in new[] { "1", "2", "x/3", new('é', 60) } select prefix + rest],
         Texts = ["x", new('f', 64), new('€', 300)],
         Scalars = [.. Texts, "1", "-2.5", "true", "2030-01-01T00:00:00Z", "0198c5a2-7b1e-7c3d-9f00-5a6b7c8d9e0f"],
         Documents = [.. Texts.SelectMany(text => new[]
@@ -49,6 +49,7 @@ internal static partial class Vocabulary
         ("name user role roles issuer queue source audience zone region leaderregions readregions", Names),
         ("key", Keys), ("prefix", Prefixes), ("start", ["a/", "files/", "files/2"]),
         ("end rangeend", ["files0", "files/3", "z0", "\0"]), ("delimiter", ["/"]), ("jobid", ["j1", "j2"]),
+        ("segments", ["0", "0", "0", "1", "2"]), ("subprefix", ["", "", "", "3"]),
         ("value values newvalue expected payload body", [.. Documents, .. Documents, "1", "-5", "x"]),
         ("literal eq gt ge lt le startswith reason label", Scalars),
         ("json", [.. Texts.Select(text => $"\"{text}\""), "1", "null"]), ("pointer", Pointers),

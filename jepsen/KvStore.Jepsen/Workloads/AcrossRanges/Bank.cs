@@ -41,7 +41,7 @@ internal static class Bank
         {
             var parts = entry.KeyText.Split('/');
             if (parts[^2] == "receipt") receipts.Add(Number(parts[^1]));
-            else balances[(int)Number(parts[^1])] = Number(entry.ValueText);
+            else if (parts[^2] == "account") balances[(int)Number(parts[^1])] = Number(entry.ValueText);
         }
 
         return new JsonObject { ["balances"] = balances, ["receipts"] = receipts };

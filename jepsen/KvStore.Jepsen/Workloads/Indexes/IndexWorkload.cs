@@ -11,39 +11,56 @@ namespace KvStore.Jepsen.Workloads.Indexes;
 /// <summary>
 /// Tests secondary indexes. Writers change documents in every way and race for unique names, while the ordinary indexes
 /// are dropped and built again. Readers record queries with their records, which <see cref="IndexHistory"/> checks. The
-/// final reads also cover every copy that a restore has made under another prefix.
+/// final reads also cover every copy that a restore has made under another prefix, and a promoted standby.
 /// </summary>
 internal sealed class IndexWorkload : IWorkload
 {
     private const string People = "i/people/", Claims = "r/claims/", SetUp = "set-up-indexes";
-    private const string FirstOfPair = People + "a", SecondOfPair = People + "z";
-    private const int Records = 10, IndexClusterVersion = 6;
+    private const string FirstOfPair = People + "a/a", SecondOfPair = People + "z/z", Claimants = Claims + "t/";
+    private const int IndexClusterVersion = 6, TenantClusterVersion = 8;
 
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(40);
     private static readonly ModelIndex[] Ordinary = [.. ModelIndex.All.Where(index => !index.IsUnique)];
+    private static readonly ModelIndex[] Claimed = [ModelIndex.Names, ModelIndex.Handles];
+    private static readonly string[] Keys =
+        [.. from tenant in ModelIndex.Tenants from name in "r s0 s1".Split() select $"{People}{tenant}/{name}"];
 
     private long _stamps, _claims;
     private WorkloadContext _site = null!;
 
-    /// <summary>Whether the unique indexes and the pair exist. In an upgrade, that happens during the run.</summary>
-    private volatile bool _isSetUp;
+    /// <summary>The indexes in use, of which the unique ones exist. An upgrade adds some during the run.</summary>
+    private volatile ModelIndex[] _indexes = [];
 
-    public string PickCut(Random random) => random.Next(4) == 0 ? Claims + "m" : RecordKey(random);
+    /// <summary>The indexes that existed before the load, which every copy must have.</summary>
+    private ModelIndex[] _initial = [];
+
+    private bool IsSetUp => _indexes.Length > 0;
+
+    private bool HasLocalIndexes => _indexes.Contains(ModelIndex.Handles);
+
+    public string PickCut(Random random) => random.Next(4) switch
+    {
+        0 => Claimants + "m",
+        1 => Pick(random, Keys),
+        _ => $"{People}{Pick(random, ModelIndex.Tenants)}/",
+    };
 
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         _site = site;
         if ((await site.Client.Current.Cluster.MapAsync(cancellationToken)).ClusterVersion >= IndexClusterVersion)
             await SetUpAsync(site.Client.Current);
+        _initial = [.. _indexes.Where(index => index.IsUnique)];
     }
 
     public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var random = actor.Random;
-        await ((_isSetUp, actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
+        await ((IsSetUp, actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
         {
             (false, true, _) => actor.ReadAsync(People, SetUp, SetUpAsync),
             (true, true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
+            (true, true, 3) when !HasLocalIndexes => actor.ReadAsync(People, SetUp, SetUpAsync),
             (true, true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
             (true, false, < 3) => ClaimAsync(actor),
             _ => actor.WriteAsync(People, "write-document", null, async client =>
@@ -59,32 +76,12 @@ internal sealed class IndexWorkload : IWorkload
         if (!await FinalReads.RepeatAsync(() => actor.ReadAsync(People, SetUp, SetUpAsync))
             || !await FinalReads.RepeatAsync(() => ClaimAsync(actor)))
             return false;
-        var client = _site.Client.Current;
-        foreach (var index in Ordinary) await BuildAsync(client, index.On(People));
-        var copies = await client.ScanAsync(KvRange.All, new KvScanOptions { Content = KvScanContent.KeysOnly })
-            .Select(entry => entry.KeyText).Where(key => key.EndsWith(FirstOfPair, StringComparison.Ordinal))
-            .Select(key => key[..^FirstOfPair.Length]).ToListAsync();
-        foreach (var copy in copies)
-        {
-            // A copy may lack the ordinary indexes, which are dropped from time to time.
-            var names = (await client.Indexes.ListAsync(copy + People)).Select(status => status.Definition.Name);
-            foreach (var name in names.Union([ModelIndex.Names.Name])) await AuditAllAsync(copy + People, name);
-            await AuditAllAsync(copy + Claims, ModelIndex.Names.Name);
-        }
+        await AuditCopiesAsync(actor, _site.Client.Current);
+        if (_site.Promoted is { } promoted) await AuditCopiesAsync(actor, promoted);
         return true;
-
-        async Task AuditAllAsync(string prefix, string name)
-        {
-            await BuildAsync(client, (await client.Indexes.DescribeAsync(prefix, name)).Definition);
-            var before = await client.ReadRecordsAsync(prefix);
-            var count = await client.Indexes.CountAsync(prefix, name);
-            var audit = await QueryAsync(client, prefix, new ModelQuery(name), before) with { Count = count };
-            await actor.ReadAsync(prefix, IndexHistory.Audit,
-                _ => Task.FromResult(JsonSerializer.SerializeToNode(audit)));
-        }
     }
 
-    private static string RecordKey(Random random) => $"{People}r{random.Next(Records)}";
+    private static T Pick<T>(Random random, IReadOnlyList<T> choices) => choices[random.Next(choices.Count)];
 
     /// <summary>Waits until the index is ready, after the end of a drop that a fault has interrupted.</summary>
     private static async Task BuildAsync(KvClient client, KvIndexDefinition index)
@@ -95,24 +92,52 @@ internal sealed class IndexWorkload : IWorkload
         await client.Indexes.CreateAsync(index);
     }
 
-    private static async Task<JsonNode?> BuildOrDropAsync(KvClient client, Random random)
+    private async Task AuditCopiesAsync(RecordingClient actor, KvClient client)
     {
-        var index = Ordinary[random.Next(Ordinary.Length)];
+        foreach (var index in _indexes.Where(index => !index.IsUnique)) await BuildAsync(client, index.On(People));
+        var copies = await client.ScanAsync(KvRange.All, new KvScanOptions { Content = KvScanContent.KeysOnly })
+            .Select(entry => entry.KeyText).Where(key => key.EndsWith(FirstOfPair, StringComparison.Ordinal))
+            .Select(key => key[..^FirstOfPair.Length]).ToListAsync();
+        foreach (var copy in copies.Union([""]))
+        {
+            // A copy may lack the ordinary indexes, which are dropped from time to time.
+            await AuditAllAsync(copy + People, _initial);
+            await AuditAllAsync(copy + Claims, _initial.Intersect(Claimed));
+        }
+
+        async Task AuditAllAsync(string prefix, IEnumerable<ModelIndex> required)
+        {
+            var listed = (await client.Indexes.ListAsync(prefix)).Select(status => status.Definition.Name);
+            foreach (var name in listed.Union(required.Select(index => index.Name)))
+            {
+                await BuildAsync(client, (await client.Indexes.DescribeAsync(prefix, name)).Definition);
+                var before = await client.ReadRecordsAsync(prefix);
+                var count = await client.Indexes.CountAsync(prefix, name);
+                var audit = await QueryAsync(client, prefix, new ModelQuery(name), before) with { Count = count };
+                await actor.ReadAsync(prefix, IndexHistory.Audit,
+                    _ => Task.FromResult(JsonSerializer.SerializeToNode(audit)));
+            }
+        }
+    }
+
+    private async Task<JsonNode?> BuildOrDropAsync(KvClient client, Random random)
+    {
+        var index = Pick(random, [.. _indexes.Where(each => !each.IsUnique)]);
         if (random.Next(4) == 0) return await client.Indexes.DropAsync(People, index.Name);
         return (await client.Indexes.BeginCreateAsync(index.On(People))).State.ToString();
     }
 
-    private static async Task<JsonNode?> AuditAsync(KvClient client, Random random)
+    private async Task<JsonNode?> AuditAsync(KvClient client, Random random)
     {
         var (query, count) = random.Next(3) == 0 ? ModelQuery.DrawForPair(random.Next)
-            : (ModelQuery.Draw(random.Next, ModelIndex.All[random.Next(ModelIndex.All.Count)]), default(int?));
+            : (ModelQuery.Draw(random.Next, Pick(random, _indexes)), default(int?));
         try
         {
             var audit = await QueryAsync(client, People, query, await client.ReadRecordsAsync(People));
             return JsonSerializer.SerializeToNode(audit with { ExpectedCount = count });
         }
         catch (KvException e) when (e.Reason is KvErrorReason.IndexNotReady or KvErrorReason.IndexNotFound
-            && Ordinary.Any(index => index.Name == query.Index))
+            && !ModelIndex.Find(query.Index).IsUnique)
         {
             return null;
         }
@@ -140,41 +165,45 @@ internal sealed class IndexWorkload : IWorkload
 
     private async Task<JsonNode?> SetUpAsync(KvClient client)
     {
-        foreach (var index in ModelIndex.All.Except(Ordinary)) await client.Indexes.CreateAsync(index.On(People));
-        await client.Indexes.CreateAsync(ModelIndex.Names.On(Claims));
+        ModelIndex[] indexes = (await client.Cluster.MapAsync()).ClusterVersion < TenantClusterVersion
+            ? [.. ModelIndex.All] : [.. ModelIndex.All, .. ModelIndex.Local];
+        foreach (var index in indexes.Where(each => each.IsUnique)) await client.Indexes.CreateAsync(index.On(People));
+        foreach (var index in indexes.Intersect(Claimed)) await client.Indexes.CreateAsync(index.On(Claims));
         await PutPairAsync(client, FirstOfPair, SecondOfPair);
-        _isSetUp = true;
+        _indexes = indexes;
         return null;
     }
 
-    /// <summary>Two steps claim each name, and each for two keys, which a split puts into different groups.</summary>
+    /// <summary>Two steps claim each name or handle, each for two keys of a tenant that a split cuts in two.</summary>
     private Task<bool> ClaimAsync(RecordingClient actor)
     {
         var number = Interlocked.Increment(ref _claims);
-        var name = $"claim-{number / 2}";
+        var member = HasLocalIndexes && number % 4 < 2 ? ModelIndex.Handles.Name : ModelIndex.Names.Name;
+        var name = $"{member}-{number / 2}";
         return actor.WriteAsync(Claims, IndexHistory.Claim, name, async client =>
             (await Task.WhenAll(TryAsync(client, 'a', name), TryAsync(client, 'z', name.ToUpperInvariant())))
             .Count(hasWon => hasWon));
 
-        Task<bool> TryAsync(KvClient client, char letter, string spelling) =>
-            IsUniqueAsync(PutAsync(client, $"{Claims}{letter}{number}", ModelDocuments.Named(spelling, number)));
+        Task<bool> TryAsync(KvClient client, char letter, string spelling) => IsUniqueAsync(
+            PutAsync(client, $"{Claimants}{letter}{number}", $$"""{"stamp":{{number}},"{{member}}":"{{spelling}}"}"""));
     }
 
     private Task WriteAsync(KvClient client, Random random)
     {
         // Before the unique indexes exist, their fields are left out, because duplicates would stop the builds.
-        var (key, other, indexes) = (RecordKey(random), RecordKey(random), _isSetUp ? ModelIndex.All : Ordinary);
+        var (key, other, indexes) = (Pick(random, Keys), Pick(random, Keys), IsSetUp ? _indexes : Ordinary);
         return random.Next(12) switch
         {
             0 => client.DeleteAsync(key).AsTask(),
-            1 => client.DeleteAsync(new KvRange(key, key[..^1] + (char)(key[^1] + 2))),
+            1 => client.DeleteAsync(
+                new KvRange(key, Keys.ElementAtOrDefault(Array.IndexOf(Keys, key) + 2) ?? SecondOfPair)),
             2 or 3 => client.UpdateAsync(key,
                 KvUpdate.JsonMergePatch(ModelDocuments.DrawPatch(random.Next, NextStamp(), indexes))).AsTask(),
             4 or 5 => PutAsync(client, key, Document(), TimeSpan.FromMilliseconds(random.Next(20, 500))),
             6 when key != other => client.Transaction().AcrossRanges()
                 .Then(KvOperation.Put(key, Document()), KvOperation.Delete(other)).CommitAsync().AsTask(),
-            7 when _isSetUp => PutPairAsync(client, FirstOfPair, SecondOfPair),
-            8 when _isSetUp => PutPairAsync(client, SecondOfPair, FirstOfPair),
+            7 when IsSetUp => PutPairAsync(client, FirstOfPair, SecondOfPair),
+            8 when IsSetUp => PutPairAsync(client, SecondOfPair, FirstOfPair),
             _ => PutAsync(client, key, Document()),
         };
 
@@ -185,9 +214,11 @@ internal sealed class IndexWorkload : IWorkload
         await client.PutAsync(key, (KvBytes)value, new KvWriteOptions { TimeToLive = timeToLive });
 
     private async Task PutPairAsync(KvClient client, string first, string second) =>
-        await client.Transaction().AcrossRanges().Then(
-            KvOperation.Put(first, ModelDocuments.Named(ModelDocuments.FirstOfPair, NextStamp())),
-            KvOperation.Put(second, ModelDocuments.Named(ModelDocuments.SecondOfPair, NextStamp()))).CommitAsync();
+        await client.Transaction().AcrossRanges().Then(KvOperation.Put(first, PairDocument(ModelDocuments.FirstOfPair)),
+            KvOperation.Put(second, PairDocument(ModelDocuments.SecondOfPair))).CommitAsync();
+
+    /// <summary>Both records of the pair have the same handle, which their different tenants permit.</summary>
+    private string PairDocument(string name) => $$"""{"stamp":{{NextStamp()}},"name":"{{name}}","handle":"ann"}""";
 
     private long NextStamp() => Interlocked.Increment(ref _stamps);
 }

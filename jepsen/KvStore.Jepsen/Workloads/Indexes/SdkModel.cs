@@ -10,8 +10,9 @@ internal static class SdkModel
 {
     public static KvIndexDefinition On(this ModelIndex index, string prefix) => new(prefix, index.Name,
     [
-        .. index.Fields.Select(field =>
-            new KvIndexField($"/{field.Member}", Enum.Parse<KvIndexFieldType>(field.Type.ToString()))
+        .. index.Fields.Select(field => field.Type == ModelFieldType.Tenant
+            ? KvIndexField.Tenant(subprefix: field.Member)
+            : new KvIndexField($"/{field.Member}", Enum.Parse<KvIndexFieldType>(field.Type.ToString()))
             {
                 IsLowercase = field.IsLowercase, IsArray = field.IsArray, IsFolded = field.IsFolded,
                 IsRequired = field.IsRequired,

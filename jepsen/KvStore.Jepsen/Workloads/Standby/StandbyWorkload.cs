@@ -79,6 +79,7 @@ internal sealed class StandbyWorkload(StandbyWorkload.Takeover takeover) : IWork
         var state = await Bank.ScanAsync(await _standby.Client.SnapshotAsync(), [KvRange.All]);
         await actor.ReadAsync("", RestoreWorkload.Restore, period, _ => Task.FromResult(state));
         await RequireFencedAsync(held.Fence);
+        _site.Promoted = _standby.Client;
         return true;
     }
 

@@ -1,36 +1,77 @@
 using KvStore.Client;
 using KvStore.Client.Indexes;
+using KvStore.Linearizability.Indexes;
 using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
-/// <summary>Documents compete for a few unique names. No name may be taken twice, and queries must match.</summary>
+/// <summary>
+/// Documents compete for a few names, which are unique under one prefix or within each tenant. No name may be taken
+/// twice, and queries must match. Each tenant's owner has the same name, which must never be refused.
+/// </summary>
 internal sealed class Indexes(StackWorld world) : Workload(world)
 {
-    private static readonly KvIndexDefinition ByName =
-        new("h/user/", "name", new KvIndexField("/name")) { IsUnique = true };
+    public const string Tenants = "m/";
 
-    public override Task PrepareAsync(Caller caller) => caller.Client.Indexes.CreateAsync(ByName);
+    private const string Users = "user/";
+    private const uint TenantClusterVersion = 8;
+
+    private static readonly KvIndexField Name = new("/name");
+    private static readonly KvIndexDefinition Global = new($"h/{Users}", "name", Name) { IsUnique = true },
+        Local = new(Tenants, "name", KvIndexField.Tenant(subprefix: Users), Name) { IsUnique = true };
+
+    private KvIndexDefinition[] _indexes = [];
+
+    public override async Task PrepareAsync(Caller caller)
+    {
+        _indexes = World.Primary.Core.NewestMap()!.ClusterVersion < TenantClusterVersion ? [Global] : [Global, Local];
+        foreach (var index in _indexes) await caller.Client.Indexes.CreateAsync(index);
+        await caller.Client.PutAsync($"{Tenants}t/logo", ModelDocuments.Malformed);
+    }
 
     public override async Task StepAsync(Caller caller)
     {
-        var (client, key, name) = (caller.Client, $"h/user/{World.Random.Next(6)}", $"n{World.Random.Next(8)}");
+        var tenant = _indexes.Contains(Local) && World.Random.Chance(70) ? World.Random.Pick(ModelIndex.Tenants) : null;
+        var (index, folder) = tenant is null ? (Global, $"h/{Users}") : (Local, $"{Tenants}{tenant}/{Users}");
+        var (client, number) = (caller.Client, World.Random.Next(6));
+        var (key, isOwner) = ($"{folder}{number}", number == 0);
+        var name = isOwner ? "owner" : $"n{World.Random.Next(6)}";
         var document = $$"""{"name":"{{name}}"}""";
-        await caller.DoAsync($"write {key}",
-            () => World.Random.Chance(20) ? client.DeleteAsync(key).AsTask() : client.PutAsync(key, document).AsTask(),
-            error => error.Reason == KvErrorReason.UniqueViolation);
-        var query = await caller.TryAsync($"query {name}",
-            () => client.Indexes.QueryAsync(ByName.Prefix, ByName.Name, new() { Equal = [name] }));
-        Require(query.Value?.Items is null or [] || (query.Value.Items is [var only] && only.ValueText == document),
-            () => $"the query for {name} returned {string.Concat(query.Value!.Items.Select(item => item.ValueText))}");
+        var write = await caller.DoAsync($"write {key}", () => !isOwner && World.Random.Chance(20)
+            ? client.DeleteAsync(key).AsTask() : client.PutAsync(key, document).AsTask(),
+            error => !isOwner && error.Reason == KvErrorReason.UniqueViolation);
+        var query = await caller.TryAsync($"query {name} in {folder}", () => client.Indexes.QueryAsync(index.Prefix,
+            index.Name, new() { Equal = tenant is null ? [name] : [tenant, name] }));
+        Require(query.Value?.Items switch
+        {
+            null => true,
+            [] => !(isOwner && write.IsDone),
+            [var only] => PlaceOf(only) == folder + document,
+            _ => false,
+        }, () => $"the query for {name} in {folder} returned [{Describe(query.Value!.Items)}]");
     }
 
     public override async Task FinishAsync(KvClient client)
     {
-        var stored = await client.ScanAsync(KvRange.Prefix(ByName.Prefix)).Select(each => each.ValueText).ToListAsync();
-        var page = await client.Indexes.QueryAsync(ByName.Prefix, ByName.Name);
-        var indexed = page.Items.Select(each => each.ValueText).ToList();
-        Require(indexed.Count == stored.Count && indexed.SequenceEqual(stored.Distinct().Order(StringComparer.Ordinal)),
-            () => $"the index lists {string.Concat(indexed)} for the documents {string.Concat(stored)}");
+        foreach (var index in _indexes)
+        {
+            var stored = await client.ScanAsync(KvRange.Prefix(index.Prefix))
+                .Where(each => each.KeyText.Contains(Users, StringComparison.Ordinal)).ToListAsync();
+            var indexed = (await client.Indexes.QueryAsync(index.Prefix, index.Name)).Items;
+            var expected = stored.Select(PlaceOf).Distinct().Order(StringComparer.Ordinal);
+            Require(indexed.Count == stored.Count && indexed.Select(PlaceOf).SequenceEqual(expected),
+                () => $"the index lists [{Describe(indexed)}] for the documents [{Describe(stored)}]");
+            var found = await client.Indexes.VerifyAsync(index.Prefix, index.Name);
+            Require((found.ProblemCount, found.Entries) == (0, stored.Count),
+                () => $"the index on {index.Prefix} should have {stored.Count} entries, but has {found}");
+        }
     }
+
+    public override Task CheckCopyAsync(KvClient client) => FinishAsync(client);
+
+    /// <summary>Returns a text that sorts like the record's index entry.</summary>
+    private static string PlaceOf(KvEntry record) => record.KeyText[..^1] + record.ValueText;
+
+    private static string Describe(IEnumerable<KvEntry> records) =>
+        string.Join(", ", records.Select(each => $"{each.KeyText}={each.ValueText}"));
 }

@@ -7,7 +7,7 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 internal sealed class RangeMoves(StackWorld world) : Workload(world)
 {
     /// <summary>How long a hand-off may copy, which includes waiting for the target's unresponsive replicas.</summary>
-    private static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(30);
 
     private int _splits;
 

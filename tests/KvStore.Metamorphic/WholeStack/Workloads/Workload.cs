@@ -23,6 +23,9 @@ internal abstract class Workload(StackWorld world)
     /// <summary>Runs after the faults and the last step.</summary>
     public virtual Task FinishAsync(KvClient client) => Task.CompletedTask;
 
+    /// <summary>Runs on the second site after a restore or a promotion, which may have an earlier state.</summary>
+    public virtual Task CheckCopyAsync(KvClient client) => Task.CompletedTask;
+
     protected void Require(bool condition, Func<string> violation)
     {
         if (!condition) world.Findings.Report(GetType().Name, violation());
