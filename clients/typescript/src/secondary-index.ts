@@ -87,6 +87,8 @@ interface VerificationJson extends Pick<IndexVerification, "recordsChecked" | "e
 /** A longer wait repeats the request. */
 const pollMs = 5000;
 const problemsMax = 1000;
+/** Limits the search for a first record, which applications repeat at every start. */
+const partsSampled = 4;
 
 /** An index of the JSON values under a key prefix. The cluster keeps it up to date with every write. */
 export class Index extends IndexReader {
@@ -155,14 +157,24 @@ export class Index extends IndexReader {
       // The records are read first, so that a concurrent first write causes no warning.
       const records = await readPage(this.#transport, { prefix: this.#prefix }, { limit: 1, keysOnly: true, signal });
       if (records.items.length === 0 || !(await this.query({}, { limit: 1, signal }).next()).done) return;
-      // Only the cluster can tell the records of tenants from other keys under the prefix.
-      const verify = { method: "POST", path: "/verify", body: {}, signal };
-      if (fields[0]?.type !== "tenant" || (await this.#send<VerificationJson>("verify", verify)).recordsLeftOut)
+      if (fields[0]?.type !== "tenant" || await this.#leavesRecordsOut(signal))
         this.#transport.warn(`The index '${name}' leaves out all its records. Check the spelling of its fields.`);
     } catch (error) {
       if (!(error instanceof KvError) || signal?.aborted) throw error;
       this.#transport.warn(`The index '${name}' is ready, but reading it has failed with ${error.code}.`);
     }
+  }
+
+  /** Checks the first records, which only the cluster can tell from other keys under the prefix. */
+  async #leavesRecordsOut(signal: AbortSignal | undefined): Promise<boolean> {
+    let cursor: string | undefined;
+    for (let parts = 0; parts < partsSampled; parts++) {
+      const call = { method: "POST", path: "/verify", body: { cursor }, signal };
+      const part: VerificationJson = await this.#send("verify", call);
+      if (part.recordsChecked > 0 || part.cursor === undefined) return (part.recordsLeftOut ?? 0) > 0;
+      cursor = part.cursor;
+    }
+    return false;
   }
 
   #send<T>(action: string, call: Call): Promise<T> {

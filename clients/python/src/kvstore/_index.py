@@ -12,6 +12,8 @@ from ._wire import Json, milliseconds, read_bytes
 # A longer wait repeats the request.
 _POLL = 5
 _PROBLEMS_MAX = 1000
+# Limits the search for a first record, which applications repeat at every start.
+_PARTS_SAMPLED = 4
 _FIELD_OPTIONS = ("lowercase", "each", "fold", "required", "segments", "subprefix")
 
 
@@ -67,12 +69,20 @@ class Index(IndexReader):
             # The records are read first, so that a concurrent first write causes no warning.
             has_records = (await read_page(self._transport, records, 1, None))["items"]
             if has_records and not [entry async for entry in self.query(limit=1)]:
-                # Only the cluster can tell the records of tenants from other keys under the prefix.
-                if is_per_tenant and not (await self._send("verify", "POST", "/verify", {}))["recordsLeftOut"]:
+                if is_per_tenant and not await self._leaves_records_out():
                     return
                 log.warning("The index '%s' leaves out all its records. Check the spelling of its fields.", name)
         except KvError as error:
             log.info("The index '%s' is ready, but reading it has failed with %s.", name, error.code)
+
+    async def _leaves_records_out(self) -> bool:
+        """Checks the first records, which only the cluster can tell from other keys under the prefix."""
+        cursor = None
+        for _ in range(_PARTS_SAMPLED):
+            part = await self._send("verify", "POST", "/verify", {"cursor": cursor})
+            if part["recordsChecked"] or (cursor := part.get("cursor")) is None:
+                return bool(part["recordsLeftOut"])
+        return False
 
     async def _send(
         self, action: str, method: str, path: str, body: Json | None = None, wait: int | None = None

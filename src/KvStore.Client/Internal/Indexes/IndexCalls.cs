@@ -18,6 +18,8 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     /// <summary>The longest time for which a node delays its response while an index is built or dropped.</summary>
     private const uint WaitMilliseconds = 5000;
     private const int ProblemsMax = 1000;
+    /// <summary>Limits the search for a first record, which applications repeat at every start.</summary>
+    private const int PartsSampled = 4;
 
     private readonly RetryingCalls _calls = new(keyspace.Client);
     private readonly TimeSpan _timeout = keyspace.Client.Options.Timeout;
@@ -124,7 +126,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     {
         ArgumentNullException.ThrowIfNull(index);
         if (index.IsPerTenant)
-            await keyspace.Client.RequireAsync(ClusterFeature.TenantIndexes, _timeout, cancellationToken)
+            await keyspace.Client.RequireAsync(ClusterFeature.LocalIndexes, _timeout, cancellationToken)
                 .ConfigureAwait(false);
         if (index.Fields.Any(field => field.IsFolded || field.IsRequired))
             await keyspace.Client.RequireAsync(ClusterFeature.FieldOptions, _timeout, cancellationToken)
@@ -158,9 +160,17 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     }
 
     /// <summary>Checks the first records, which the cluster tells from other keys under the prefix.</summary>
-    private async Task<bool> LeavesRecordsOutAsync(KvIndexDefinition index, CancellationToken cancellationToken) =>
-        await VerifyPartAsync(new() { Index = NameOf(index.Prefix, index.Name) }, cancellationToken)
-            .ConfigureAwait(false) is { RecordsLeftOut: > 0 };
+    private async Task<bool> LeavesRecordsOutAsync(KvIndexDefinition index, CancellationToken cancellationToken)
+    {
+        var request = new VerifyIndexRequest { Index = NameOf(index.Prefix, index.Name) };
+        for (var parts = 0; parts < PartsSampled; parts++)
+        {
+            var part = await VerifyPartAsync(request, cancellationToken).ConfigureAwait(false);
+            if (part.RecordsChecked > 0 || part.Cursor.Length == 0) return part.RecordsLeftOut > 0;
+            request.Cursor = part.Cursor;
+        }
+        return false;
+    }
 
     private async Task<KvIndexStatus> DescribeAsync(IndexName index, uint waitMilliseconds,
         CancellationToken cancellationToken)
