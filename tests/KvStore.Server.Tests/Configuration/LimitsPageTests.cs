@@ -69,7 +69,8 @@ public sealed class LimitsPageTests
         yield return ("Indexes", $"{IndexLimits.PerClusterMax} per cluster, and {IndexLimits.PerPrefixMax} on one key",
             Precondition);
         yield return ("Definition of an index",
-            $"{IndexLimits.FieldsMax} fields, and {IndexLimits.PrefixBytesMax} bytes per prefix or pointer", Invalid);
+            $"{IndexLimits.FieldsMax} fields, {IndexLimits.SegmentsMax} segments of a tenant, and "
+            + $"{IndexLimits.PrefixBytesMax} bytes per prefix, subprefix or pointer", Invalid);
         yield return ("Indexed record", $"1 MiB of JSON. In each index, {Count(IndexLimits.EntriesPerRecordMax)} "
             + $"entries and {Size(IndexLimits.EntryBytesPerRecordMax)}, and {Count(IndexLimits.EntryBytesMax)} bytes "
             + "per entry, which includes the record's key", Precondition);
