@@ -7,6 +7,8 @@ namespace KvStore.Cli.Commands;
 
 internal static class IndexCommand
 {
+    private const long KeysVerifiedAtCreationMax = 50_000;
+
     private static readonly string[] StatusColumns =
     [
         "prefix", "index", "fields", "unique", "state", "records_read", "records_estimate", "failure",
@@ -67,7 +69,8 @@ internal static class IndexCommand
                 var status = await (parsed.GetValue(noWait)
                     ? client.Indexes.BeginCreateAsync(definition, token)
                     : client.Indexes.CreateAsync(definition, new BuildProgress(context.Console), token));
-                var leftOut = parsed.GetValue(noWait) ? null : await CountLeftOutAsync(client, status, context, token);
+                var leftOut = parsed.GetValue(noWait) ? null
+                    : await CountLeftOutAsync(client, status, KeysVerifiedAtCreationMax, context, token);
                 context.Print(CommandOutput.One([.. StatusColumns.Zip(RowOf(status, leftOut, context.Keys))]));
             }, token);
         });
@@ -79,37 +82,39 @@ internal static class IndexCommand
             ? [.. fields.Select(field => field.Type == KvIndexFieldType.Text ? change(field) : field)]
             : throw new CommandException(ExitCode.Usage, $"{option.Name} needs a field of the type text");
 
-    /// <summary>Returns null if the number is unknown.</summary>
-    private static async Task<long?> CountLeftOutAsync(KvClient client, KvIndexStatus status, CommandContext context,
-        CancellationToken token)
+    /// <summary>
+    /// Returns null if the number is unknown. The counts are no snapshot, so writes can skew it. A per-tenant index
+    /// ignores some keys under its prefix, so it needs a verification, which is skipped above the given number of keys.
+    /// </summary>
+    private static async Task<long?> CountLeftOutAsync(KvClient client, KvIndexStatus status, long verifiedKeysMax,
+        CommandContext context, CancellationToken token)
     {
         if (status is not { State: KvIndexState.Ready, Definition: var index }) return null;
         try
         {
-            var (records, leftOut) = await CountRecordsAsync(client, index, token);
+            var records = await client.CountAsync(KvRange.Prefix(index.Prefix), cancellationToken: token);
+            long leftOut;
+            if (index.Fields is not [{ Type: KvIndexFieldType.Tenant }, ..])
+                leftOut = records - await client.Indexes.CountAsync(index.Prefix, index.Name, query: null, token);
+            else if (records <= verifiedKeysMax)
+            {
+                var verified = await client.Indexes.VerifyAsync(index.Prefix, index.Name, token);
+                (records, leftOut) = (verified.Records, verified.RecordsLeftOut);
+            }
+            else
+            {
+                context.Console.Error.WriteLine("kvctl: the prefix has many keys, so the records that the index "
+                    + "leaves out were not counted; kvctl index verify counts them");
+                return null;
+            }
             WarnIfAllAreLeftOut(index.Name, records, leftOut, context);
-            return leftOut;
+            return Math.Max(leftOut, 0);
         }
         catch (KvException e)
         {
             context.Console.Error.WriteLine($"kvctl: the index '{index.Name}' could not be counted: {e.Message}");
             return null;
         }
-    }
-
-    /// <summary>The counts are no snapshot, so writes can skew them.</summary>
-    private static async Task<(long Records, long LeftOut)> CountRecordsAsync(KvClient client, KvIndexDefinition index,
-        CancellationToken token)
-    {
-        // A count of the prefix would include the keys that a per-tenant index ignores.
-        if (index.Fields is [{ Type: KvIndexFieldType.Tenant }, ..])
-        {
-            var verified = await client.Indexes.VerifyAsync(index.Prefix, index.Name, token);
-            return (verified.Records, verified.RecordsLeftOut);
-        }
-        var records = await client.CountAsync(KvRange.Prefix(index.Prefix), cancellationToken: token);
-        var indexed = await client.Indexes.CountAsync(index.Prefix, index.Name, query: null, token);
-        return (records, Math.Max(records - indexed, 0));
     }
 
     private static void WarnIfAllAreLeftOut(string name, long records, long leftOut, CommandContext context)
@@ -137,7 +142,7 @@ internal static class IndexCommand
             var rows = new List<object?[]>();
             foreach (var index in indexes)
                 rows.Add(RowOf(index,
-                    parsed.GetValue(count) ? await CountLeftOutAsync(client, index, context, token) : null,
+                    parsed.GetValue(count) ? await CountLeftOutAsync(client, index, long.MaxValue, context, token) : null,
                     context.Keys));
             context.Print(CommandOutput.List(StatusColumns, rows));
         }, token));
