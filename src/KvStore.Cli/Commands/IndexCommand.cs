@@ -141,9 +141,11 @@ internal static class IndexCommand
             var indexes = await client.Indexes.ListAsync(context.Keys.Read(prefix.Read(parsed) ?? ""), token);
             var rows = new List<object?[]>();
             foreach (var index in indexes)
-                rows.Add(RowOf(index,
-                    parsed.GetValue(count) ? await CountLeftOutAsync(client, index, long.MaxValue, context, token) : null,
-                    context.Keys));
+            {
+                var leftOut = parsed.GetValue(count)
+                    ? await CountLeftOutAsync(client, index, long.MaxValue, context, token) : null;
+                rows.Add(RowOf(index, leftOut, context.Keys));
+            }
             context.Print(CommandOutput.List(StatusColumns, rows));
         }, token));
     }
