@@ -62,15 +62,16 @@ internal static class RangeDistributionEstimator
     /// <param name="rule">The rule of the range's keyspace.</param>
     /// <param name="buckets">The range's size histogram.</param>
     /// <param name="requests">The keys of at least two sampled requests, oldest first.</param>
+    /// <param name="tenants">The tenants within which no split point is wanted, or null.</param>
     public static RangeDistribution WithLoad(RangeDistribution size, ShardingRule rule,
-        IReadOnlyList<KeyBucket> buckets,
-        IReadOnlyList<byte[]> requests)
+        IReadOnlyList<KeyBucket> buckets, IReadOnlyList<byte[]> requests, TenantUnits? tenants = null)
     {
         var all = Sorted(requests);
         var (earlier, later) = (Sorted(requests.Take(requests.Count / 2)), Sorted(requests.Skip(requests.Count / 2)));
         var borders = new List<(byte[] Key, double Below)>();
+        var units = tenants?.Round(all) ?? all;
         for (var i = 1; i < all.Length; i++)
-            if (rule.CutBetween(all[i - 1], all[i]) is { } cut) borders.Add((cut, (double)i / all.Length));
+            if (rule.CutBetween(units[i - 1], units[i]) is { } cut) borders.Add((cut, (double)i / all.Length));
         var cuts = Nearest(borders, Enumerable.Range(1, LoadSteps - 1).Select(i => (double)i / LoadSteps))
             .Select(cut => new SplitPoint(cut.Key, BytesBelow(buckets, cut.Key), 0, false))
             .Concat(size.Cuts).Select(Weigh).ToList();

@@ -48,13 +48,10 @@ internal sealed class RangeHistogramCache
             foreach (var range in movable.Select(range => range.Descriptor))
             {
                 if (!_samples.TryGetValue(range.Id, out var sample)) continue;
-                profiles[range.Id] = sample.Profile;
-                if (loads.RequestsOf(range) is not { } requests) continue;
-                var keys = new TenantUnits(map, range.Keyspace)
-                    .Round(requests.ConvertAll(each => each.Key), sample.Buckets);
-                profiles[range.Id] = RangeDistributionEstimator
-                    .WithLoad(sample.Profile, map.Find(range.Keyspace)!.Sharding, sample.Buckets, keys)
-                    .WithCrossings(range.Keys, requests);
+                profiles[range.Id] = loads.RequestsOf(range) is not { } requests ? sample.Profile
+                    : RangeDistributionEstimator.WithLoad(sample.Profile, map.Find(range.Keyspace)!.Sharding,
+                        sample.Buckets, requests.ConvertAll(each => each.Key), new TenantUnits(map, range.Keyspace))
+                        .WithCrossings(range.Keys, requests);
             }
         }
         return profiles;

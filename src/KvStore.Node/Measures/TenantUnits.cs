@@ -34,17 +34,12 @@ internal sealed class TenantUnits(ClusterMap map, KeyspaceId keyspace)
             bucket => bucket with { First = Round(bucket.First, dominant), Last = Round(bucket.Last, dominant) });
     }
 
-    /// <param name="requests">The keys of sampled requests.</param>
-    /// <param name="buckets">The size histogram, whose split points the requests must be able to weigh.</param>
-    public List<byte[]> Round(List<byte[]> requests, List<KeyBucket> buckets)
+    /// <param name="requests">The keys of sampled requests, in ascending order.</param>
+    public byte[][] Round(byte[][] requests)
     {
         if (_indexes.Count == 0) return requests;
-        List<byte[]> dominant =
-        [
-            .. DominantIn(buckets),
-            .. DominantIn([.. requests.Order(ByteOrder.Instance).Select(key => new KeyBucket(key, key, Bytes: 1))]),
-        ];
-        return requests.ConvertAll(key => Round(key, dominant));
+        var dominant = DominantIn([.. requests.Select(key => new KeyBucket(key, key, Bytes: 1))]);
+        return Array.ConvertAll(requests, key => Round(key, dominant));
     }
 
     private byte[] Round(byte[] key, List<byte[]> dominant) =>

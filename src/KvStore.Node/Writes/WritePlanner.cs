@@ -49,7 +49,8 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
         var transaction = commands.ReadTransaction();
         var uses = AccessedKeys.AllOf(transaction);
         var owned = machine.Owned;
-        var isIndexed = uses.Exists(use => remote.Any(index => !owned.HasEntriesOf(index, use.Bounds)));
+        var isIndexed = uses.Exists(use => remote.Any(index => !owned.HasEntriesOf(index, use.Bounds)))
+            || (commands.UsesIndexes && remote.Any(index => ChecksSeveralTenants(transaction, index)));
         // A transaction that apply refuses would lose its reservation.
         if (!transaction.Reservation.IsEmpty) return isIndexed ? WritePlan.Coordinated : WritePlan.Proposed;
         if (!mayPreview || transaction.IndexRepair is not null
@@ -63,6 +64,11 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
     }
 
     private bool IsRemote(IndexSchema index) => !machine.Owned.HasWhole(index.Id);
+
+    /// <summary>Whether a condition on a local index names no tenant, so that its entries may be anywhere.</summary>
+    private static bool ChecksSeveralTenants(Transaction transaction, IndexSchema index) =>
+        transaction.Compares.Any(compare => compare.HasIndexUnchanged && index.Records.Contains(compare.Key.Span)
+            && index.Tenants?.TenantEndOf(compare.Key.Span) == 0);
 
     private bool HasTenantOf(IndexSchema index, ReadOnlySpan<byte> key) =>
         index.Tenants is not null && machine.Owned.HasEntriesOf(index, KeyBounds.Single(key));

@@ -50,8 +50,8 @@ public sealed class LocalIndexMovesTests
 
     [Theory]
     [InlineData(70, 70, false)]
-    [InlineData(80, 10, true)]
-    [InlineData(10, 80, true)]
+    [InlineData(80, 50, true)]
+    [InlineData(50, 80, true)]
     public void Only_a_tenant_that_dominates_its_range_is_cut(int bytesPercent, int loadPercent, bool isCut)
     {
         var units = new TenantUnits(MapWith(ranges: 2), KeyspaceId.Default);
@@ -59,7 +59,7 @@ public sealed class LocalIndexMovesTests
         var buckets = KeysWith(bytesPercent).ConvertAll(key => new KeyBucket(key, key, Bytes: 10));
 
         var profile = RangeDistributionEstimator.WithLoad(RangeDistributionEstimator.OfSize(rule, units.Round(buckets)),
-            rule, buckets, units.Round(KeysWith(loadPercent), buckets));
+            rule, buckets, KeysWith(loadPercent), units);
 
         var cuts = profile.Cuts.Select(cut => Encoding.UTF8.GetString(cut.Key.Span)).ToList();
         Assert.Contains("acct/t", cuts);

@@ -29,7 +29,7 @@ public sealed class LocalIndexTests : IDisposable
         },
     }));
 
-    private int _lastUser;
+    private int _lastUser = 100;
 
     private VirtualCluster World => _cluster.World;
 
@@ -86,6 +86,9 @@ public sealed class LocalIndexTests : IDisposable
         Assert.False(CommitsInTenant(page.Conditions));
         Assert.Equal(before, Coordinated);
 
+        var everyone = _cluster.Query(By("local") with { Transaction = [] }).Conditions;
+        Assert.Equal((true, false), (CommitsInTenant(everyone), CommitsInTenant(everyone)));
+
         // The key of a condition is authorized as a prefix, so it must not reveal changes of another tenant.
         var other = _cluster.Query(By("local", "m") with { Transaction = [] }).Conditions[0];
         Assert.True(CommitsInTenant([other]));
@@ -96,7 +99,8 @@ public sealed class LocalIndexTests : IDisposable
             var commit = Txn.Of(Txn.Put($"acct/t/users/{++_lastUser}", User($"{_lastUser}")));
             commit.AcrossRanges = true;
             commit.Compares.Add(conditions);
-            return World.Run(_cluster.SendAsync("acct/t/", Txn.Command(commit))).Response().Succeeded;
+            var route = commit.Compares[0].Key.ToStringUtf8();
+            return World.Run(_cluster.SendAsync(route, Txn.Command(commit))).Response().Succeeded;
         }
     }
 
@@ -171,7 +175,7 @@ public sealed class LocalIndexTests : IDisposable
             Spread($"acct/{tenant}/");
             Spread($"acct/{tenant}/users/");
             var puts = Enumerable.Range(0, 300)
-                .Select(i => Txn.Put($"acct/{tenant}/users/x{i}", User($"{i}", new string('t', 40))).Put);
+                .Select(i => Put($"acct/{tenant}/users/x{i}", User($"{i}", new string('t', 40))).Put);
             var load = new Command { Load = new() { Puts = { puts } } };
             Assert.Equal(CommandStatus.Ok, World.Run(_cluster.SendAsync($"acct/{tenant}/", load)).Status);
         }
