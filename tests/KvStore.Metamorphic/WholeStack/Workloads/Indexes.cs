@@ -11,14 +11,15 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// </summary>
 internal sealed class Indexes(StackWorld world) : Workload(world)
 {
-    public const string Tenants = "m/";
+    /// <summary>The prefix of the per-tenant index, and the first of the two segments of each tenant.</summary>
+    public const string Prefix = "m/", Region = "eu/", Tenants = Prefix + Region;
 
     private const string Users = "user/";
     private const uint TenantClusterVersion = 8;
 
     private static readonly KvIndexField Name = new("/name");
     private static readonly KvIndexDefinition Global = new($"h/{Users}", "name", Name) { IsUnique = true },
-        Local = new(Tenants, "name", KvIndexField.Tenant(subprefix: Users), Name) { IsUnique = true };
+        Local = new(Prefix, "name", KvIndexField.Tenant(segments: 2, Users), Name) { IsUnique = true };
 
     private KvIndexDefinition[] _indexes = [];
 
@@ -41,7 +42,7 @@ internal sealed class Indexes(StackWorld world) : Workload(world)
             ? client.DeleteAsync(key).AsTask() : client.PutAsync(key, document).AsTask(),
             error => !isOwner && error.Reason == KvErrorReason.UniqueViolation);
         var query = await caller.TryAsync($"query {name} in {folder}", () => client.Indexes.QueryAsync(index.Prefix,
-            index.Name, new() { Equal = tenant is null ? [name] : [tenant, name] }));
+            index.Name, new() { Equal = tenant is null ? [name] : [Region + tenant, name] }));
         Require(query.Value?.Items switch
         {
             null => true,
@@ -55,6 +56,8 @@ internal sealed class Indexes(StackWorld world) : Workload(world)
     {
         foreach (var index in _indexes)
         {
+            var definition = (await client.Indexes.DescribeAsync(index.Prefix, index.Name)).Definition;
+            Require(definition.Equals(index), () => $"the index on {index.Prefix} has another definition");
             var stored = await client.ScanAsync(KvRange.Prefix(index.Prefix))
                 .Where(each => each.KeyText.Contains(Users, StringComparison.Ordinal)).ToListAsync();
             var indexed = (await client.Indexes.QueryAsync(index.Prefix, index.Name)).Items;

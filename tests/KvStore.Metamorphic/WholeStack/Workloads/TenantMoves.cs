@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Client;
+using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
@@ -18,29 +19,40 @@ internal sealed class TenantMoves(StackWorld world) : Workload(world)
     public override async Task PrepareAsync(Caller caller)
     {
         var cluster = caller.Client.Cluster;
+        await cluster.SpreadPrefixAsync(Indexes.Prefix);
         foreach (var folder in (string[])["", "t/", "t/user/"])
             await cluster.SpreadPrefixAsync(Indexes.Tenants + folder);
         // No merge then discards the history of other workloads.
-        await cluster.SplitRangeAsync(Indexes.Tenants);
+        await cluster.SplitRangeAsync(Indexes.Prefix);
         await cluster.EnableBalancingAsync();
     }
 
     public override async Task StepAsync(Caller caller)
     {
-        await World.PassUpToAsync(8);
+        if (World.Random.Chance(90)) return;
         var (cluster, core) = (caller.Client.Cluster, World.Primary.Core);
-        var (key, group) = (Indexes.Tenants + World.Random.Pick(Cuts), World.Random.Next(core.Shape.DataGroups) + 1);
-        var range = core.RangeOf(key)!;
+        var key = Indexes.Tenants + World.Random.Pick(Cuts);
+        var (range, group) = (core.RangeOf(key)!, 1 + (ulong)World.Random.Next(core.Shape.DataGroups));
         var lower = core.NewestMap()!.Ranges.TakeWhile(each => each.Id != range.Id).Last();
-        await caller.Allowing(RangeMoves.CopyTimeout).DoAsync($"split, move or merge at {key}", () =>
-            !range.Start.Span.SequenceEqual(Encoding.UTF8.GetBytes(key))
-                ? cluster.SplitRangeAsync(key, new() { TargetGroup = (ulong)group })
-                : Merges && lower.Group == range.Group
-                    ? cluster.MergeRangesAsync(lower.Id.Value, range.Id.Value, KvMergeMode.DiscardHistory)
-                    : (Task)cluster.MoveRangeAsync(range.Id.Value, Merges ? lower.Group.Value : (ulong)group),
-            error => error is KvPreconditionFailedException or KvInvalidArgumentException or KvNotFoundException);
+        await caller.Allowing(RangeMoves.CopyTimeout).DoAsync($"split, move or merge at {key}", async () =>
+        {
+            if (Encoding.UTF8.GetString(range.Start.Span) != key)
+                await cluster.SplitRangeAsync(key, new() { TargetGroup = group });
+            else if (!Merges || lower.Group != range.Group)
+                await cluster.MoveRangeAsync(range.Id.Value, Merges ? lower.Group.Value : group);
+            else
+            {
+                await cluster.MergeRangesAsync(lower.Id.Value, range.Id.Value, KvMergeMode.DiscardHistory);
+                SimulatedAmbient.Sometimes("the ranges of tenants are merged");
+            }
+        }, error => error is KvPreconditionFailedException or KvInvalidArgumentException or KvNotFoundException);
     }
 
     /// <summary>Leaves an idle cluster to the procedure.</summary>
-    public override Task FinishAsync(KvClient client) => client.Cluster.PauseBalancingAsync();
+    public override Task FinishAsync(KvClient client)
+    {
+        if (World.Primary.Core.NewestMap()!.Ranges.Any(range => range.Keyspace.IsIndex && !range.Start.IsEmpty))
+            SimulatedAmbient.Sometimes("a per-tenant index is split to follow its records");
+        return client.Cluster.PauseBalancingAsync();
+    }
 }
