@@ -47,7 +47,9 @@ internal sealed class StackRun
         var watches = _workloads.Exists(each => each is Watches) || random.Chance(25);
         _workloads =
             [.. _workloads.Union(all.Where(each => each is Overviews || (watches && each is Watches or RangeMoves)))];
-        if (Runs(nameof(Indexes))) _workloads.Add(new TenantMoves(world) { Merges = !watches });
+        // An incident lasts too long for the cost of moves, and an upgrade starts without per-tenant indexes.
+        if (Runs(nameof(Indexes)) && _procedureName is not ("incident" or "upgrade"))
+            _workloads.Add(new TenantMoves(world) { Merges = !watches });
     }
 
     public TimeSpan Simulated => _world.Now;
