@@ -21,8 +21,8 @@ namespace KvStore.Node.Transactions;
 /// <list type="number">
 /// <item>The transaction is divided into one part per group. Before any key is locked, each group registers the leases
 /// that its part uses.</item>
-/// <item>The <see cref="AttemptRounds"/> prepare or preview the parts. If a parallel attempt meets a lock or a wrong
-/// prediction, an ordered attempt follows.</item>
+/// <item>The <see cref="AttemptRounds"/> prepare or preview the parts. After each round,
+/// <see cref="CoordinatorRules.Next"/> chooses the next step.</item>
 /// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
 /// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
 /// </list>
@@ -35,9 +35,6 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     HandOffWriteRetrier moving, LockOwners owners, ITimeSource time, Action<GroupReplica, AttemptId> releasing,
     Action<WriteBatch> propose)
 {
-    /// <summary>After this many failed checks, a read-only transaction goes through the log.</summary>
-    private const int FailedChecksMax = 3;
-
     private readonly HashSet<AttemptId> _running = [];
     private readonly Dictionary<(GroupId Group, bool IsLocalRead), AttemptLimiter> _limiters = [];
 
@@ -80,13 +77,13 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
     /// <summary>Reads within one group have their own limit, so that no other group can delay them.</summary>
     private static (GroupId Group, bool IsLocalRead) LimiterKeyOf(CrossRangeRequest request) => (request.Replica.Group,
-        request is { WritePlan: WritePlan.Read, Plan.Parts.Count: 1, Batch.Commands.UsesIndexes: false });
+        request is { WritePlan: WritePlan.Read, Cut.Parts.Count: 1, Batch.Commands.UsesIndexes: false });
 
     private void AdmitLeases(CrossRangeRequest request, int from)
     {
-        for (var i = from; i < request.Plan.Parts.Count; i++)
+        for (var i = from; i < request.Cut.Parts.Count; i++)
         {
-            var (part, next) = (request.Plan.Parts[i], i + 1);
+            var (part, next) = (request.Cut.Parts[i], i + 1);
             if (part.Leases.Count == 0) continue;
             var known = view().Find(part.Group)?.Machine?.Leases;
             var unknown = part.Leases.Where(lease => lease.Owner != part.Group && known?.Knows(lease) != true).ToList();
@@ -112,164 +109,71 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         var id = ids.Next(replica.Group, term, machine.Commits.Floor);
         _running.Add(id);
         owners.Begin(id, request.Batch.Origin, time.Now);
-        var rounds = new AttemptRounds(request.Plan, id, request.Protocol, () => view().Map!, ids.UnixSecond);
+        var rounds = new AttemptRounds(request.Cut, id, request.Protocol, () => view().Map!, ids.UnixSecond);
         RunRound(new Attempt(request, rounds));
+    }
+
+    /// <summary>Carries out the step that follows a round. The reply is used only to answer the caller.</summary>
+    private void Continue(Attempt attempt, RoundOutcome outcome, in Reply reply = default)
+    {
+        var request = attempt.Request;
+        var step = CoordinatorRules.Next(request.Protocol, outcome, attempt.Locality);
+        if (step is not (NextStep.RunRound or NextStep.CheckRead or NextStep.Decide)) End(attempt);
+        switch (step)
+        {
+            case NextStep.RunRound: RunRound(attempt); break;
+            case NextStep.CheckRead: CheckRead(attempt); break;
+            case NextStep.Decide: Decide(attempt); break;
+            case NextStep.Answer: Answer(attempt, reply.Result); break;
+            case NextStep.AnswerRead: AnswerRead(attempt); break;
+            case NextStep.Fail: Fail(request, reply.ToCallerError()!); break;
+            case NextStep.Restart: Restart(request); break;
+            case NextStep.Reread: Start(request with { FailedChecks = request.FailedChecks + 1 }); break;
+            case NextStep.RunOrdered: RunOrdered(attempt); break;
+            case NextStep.RunWithFalseCondition:
+                Start(request.WithFalseCondition(attempt.Rounds.Entries!.FalseCondition!.Value));
+                break;
+            case NextStep.RunHalfOfLoad: Start(request.FirstHalf()); break;
+            case NextStep.ProposePlain: ProposePlain(request); break;
+            case NextStep.AwaitRange: AwaitRange(request, reply); break;
+            case NextStep.AwaitIndex: AwaitIndex(request); break;
+            default: throw new InvalidOperationException($"unknown step {step}");
+        }
     }
 
     private void RunRound(Attempt attempt)
     {
-        if (!attempt.Round.MoveNext())
+        if (!attempt.Round.MoveNext()) Continue(attempt, CoordinatorRules.OfLastRound(attempt.Rounds));
+        else participants.Run(attempt.Round.Current, attempt.Request, answers => RoundEnded(attempt, answers));
+    }
+
+    private void RoundEnded(Attempt attempt, (AttemptStep Step, CommandResult Result, NodeError? Error)[] answers)
+    {
+        foreach (var (step, result, _) in answers)
         {
-            Conclude(attempt);
+            if (result.Status == CommandStatus.KeyLocked)
+                attempt.Rounds.Unlocked(step.Group, step.Command.PreparePart.Attempt.IndexId);
+            attempt.HasMetLock |= step.IsPreview && result is { Status: CommandStatus.Ok, IsUnlocked: false };
+        }
+        foreach (var (step, result, error) in answers)
+        {
+            var outcome = CoordinatorRules.OfStep(
+                result.Status, error, attempt.LeadsTerm, hasIndexParts: attempt.Rounds.Entries is not null);
+            if (outcome == RoundOutcome.Succeeded) continue;
+            attempt.HasMetLock |= outcome == RoundOutcome.KeyLocked;
+            Continue(attempt, outcome, new Reply(result, error, step.Group));
             return;
         }
-        participants.Run(attempt.Round.Current, attempt.Request, answers =>
-        {
-            foreach (var (step, result, _) in answers)
-            {
-                if (result.Status == CommandStatus.KeyLocked)
-                    attempt.Rounds.Unlocked(step.Group, step.Command.PreparePart.Attempt.IndexId);
-                attempt.HasMetLock |= step.IsPreview && result is { Status: CommandStatus.Ok, IsUnlocked: false };
-            }
-            if (!Array.TrueForAll(answers, each => MayContinue(attempt, each.Step.Group, each.Result, each.Error)))
-                return;
-            foreach (var (step, result, _) in answers) step.Take(result);
-            if (attempt is { HasMetLock: true, Request.Protocol: CommitProtocol.Parallel }) FallBack(attempt);
-            else RunRound(attempt);
-        });
-    }
-
-    private void Conclude(Attempt attempt)
-    {
-        var (request, rounds) = (attempt.Request, attempt.Rounds);
-        if (request.Protocol != CommitProtocol.Ordered && !rounds.IsComplete) FallBack(attempt);
-        else if (request.Protocol == CommitProtocol.Read) CheckRead(attempt);
-        else if (request is { Protocol: CommitProtocol.Parallel, Batch.Plan: null } && rounds.IsLocal) Propose(attempt);
-        else if (rounds.IsComplete) Decide(attempt);
-        else
-        {
-            Abort(attempt);
-            if (rounds.Entries!.LacksIndex) AwaitIndex(request);
-            else Start(request.WithFalseCondition(rounds.Entries.FalseCondition!.Value));
-        }
-    }
-
-    /// <summary>Gives up an attempt that cannot wait for locks, and continues in a way that can.</summary>
-    private void FallBack(Attempt attempt)
-    {
-        var request = attempt.Request;
-        if (attempt.Rounds.IsLocal && request.WritePlan is WritePlan.Previewed or WritePlan.Read)
-        {
-            Propose(attempt);
-            return;
-        }
-        Abort(attempt);
-        // The lock queues bound their own waiters, which must not keep transactions on other keys from starting.
-        if (attempt.HasMetLock) _limiters.GetValueOrDefault(LimiterKeyOf(request))?.Release(request);
-        Start(request with { Protocol = CommitProtocol.Ordered });
-    }
-
-    /// <summary>Proposes the caller's own command instead, because it seems to need no other group.</summary>
-    private void Propose(Attempt attempt)
-    {
-        Abort(attempt);
-        Leave(attempt.Request);
-        attempt.Request.Batch.Plan = WritePlan.Proposed;
-        propose(attempt.Request.Batch);
+        foreach (var (step, result, _) in answers) step.Take(result);
+        Continue(attempt, attempt.HasMetLock ? RoundOutcome.PreviewLocked : RoundOutcome.Succeeded);
     }
 
     private void CheckRead(Attempt attempt)
     {
-        if (!attempt.HasMetLock && attempt.Rounds.Previews.Count() == 1)
-        {
-            AnswerRead(attempt);
-            return;
-        }
-        participants.CheckUnchanged(attempt.Rounds, areUnchanged =>
-        {
-            var failedChecks = attempt.Request.FailedChecks + 1;
-            if (areUnchanged == true) AnswerRead(attempt);
-            else if (areUnchanged is null || failedChecks == FailedChecksMax) FallBack(attempt);
-            else
-            {
-                End(attempt);
-                Start(attempt.Request with { FailedChecks = failedChecks });
-            }
-        });
-    }
-
-    private void AnswerRead(Attempt attempt)
-    {
-        var request = attempt.Request;
-        var decision = request.Decide(attempt.Rounds, ids.UnixSecond).DecideTransaction;
-        var revision = request.Plan.Parts.Index().SelectMany(part => attempt.Rounds.Records.Revisions(part.Index))
-            .First(each => each.Range.Id == request.Plan.FirstRange.Id).Revision;
-        var result = new CommandResult((CommandStatus)decision.Status, revision)
-        {
-            Succeeded = decision.Succeeded, Response = decision.Response.ToByteArray(),
-        };
-        request.Replica.Load.CountRead(request.Plan.FirstRange.Id, AccessedKeys.AllOf(request.Transaction)[0].Key.Span);
-        End(attempt);
-        Answer(attempt, result);
-    }
-
-    /// <summary>Plans the transaction again when an index has been created, moved or dropped.</summary>
-    private void AwaitIndex(CrossRangeRequest request)
-    {
-        Leave(request);
-        moving.Repeat(request.Batch);
-    }
-
-    /// <summary>Aborts the attempt unless the step has succeeded and the attempt can still commit.</summary>
-    private bool MayContinue(Attempt attempt, GroupId group, in CommandResult result, NodeError? error)
-    {
-        var leadsTerm = attempt.Request.Replica.View is { IsLeader: true } role && role.Term.Value == attempt.Id.Term;
-        if (error is null && result.Status == CommandStatus.Ok && leadsTerm) return true;
-        if (error is null && attempt.Request.Protocol != CommitProtocol.Ordered
-            && result.Status is CommandStatus.KeyLocked or CommandStatus.Aborted)
-        {
-            attempt.HasMetLock |= result.Status == CommandStatus.KeyLocked;
-            FallBack(attempt);
-            return false;
-        }
-        Abort(attempt);
-        if (error is null && result.Status is CommandStatus.Ok or CommandStatus.Aborted) Restart(attempt.Request);
-        else if (error is null && result.Status == CommandStatus.EpochNotMatch && attempt.Rounds.Entries is not null)
-            AwaitIndex(attempt.Request);
-        else if (error is null && result.Status == CommandStatus.EpochNotMatch)
-            PlanAgain(attempt.Request, Participants.Refusal(group, result, error));
-        else Fail(attempt.Request, Participants.Refusal(group, result, error));
-        return false;
-    }
-
-    /// <summary>
-    /// Tells the participants to release the attempt's locks. Call it only if the Decide command is in no log. Only
-    /// this node could propose that command, so the attempt can then never commit. A participant that misses the
-    /// message asks for the outcome later.
-    /// </summary>
-    private void Abort(Attempt attempt)
-    {
-        End(attempt);
-        foreach (var (group, abort) in attempt.Rounds.Finishes(default)) participants.Call(group, abort);
-    }
-
-    private void End(Attempt attempt)
-    {
-        _running.Remove(attempt.Id);
-        owners.End(attempt.Id, time.Now);
-    }
-
-    private void Restart(CrossRangeRequest request)
-    {
-        counts.CountRestart();
-        Start(request);
-    }
-
-    /// <summary>Plans the transaction again, because one of its ranges is closed or has moved.</summary>
-    private void PlanAgain(CrossRangeRequest request, NodeError otherwise)
-    {
-        Leave(request);
-        if (!moving.TryRepeat(request.Batch)) request.Batch.Failed(otherwise);
+        if (!attempt.HasMetLock && attempt.Rounds.Previews.Count() == 1) Continue(attempt, RoundOutcome.Unchanged);
+        else
+            participants.CheckUnchanged(attempt.Rounds, areUnchanged =>
+                Continue(attempt, CoordinatorRules.OfCheck(areUnchanged, attempt.Request.FailedChecks)));
     }
 
     /// <summary>
@@ -280,10 +184,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     {
         var request = attempt.Request;
         var command = request.Decide(attempt.Rounds, ids.UnixSecond);
-        if (command.DecideTransaction.Status != (uint)CommandStatus.Ok && request.Shorten() is { } shorter)
+        if (command.DecideTransaction.Status != (uint)CommandStatus.Ok && request.IsDivisibleLoad)
         {
-            Abort(attempt);
-            Start(shorter);
+            Continue(attempt, RoundOutcome.LoadRefused);
             return;
         }
         attempt.Decision = new GroupProposal(command, request.Batch.Deadline,
@@ -296,33 +199,50 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     {
         var request = attempt.Request;
         request.Batch.Stages.Add(attempt.Decision!.Times);
-        // A full log makes a Prepare wait, but refuses a Decide that carries data.
-        if (error is { OutcomeUnknown: false, Code: NodeErrorCode.Unavailable }
-            && request.Protocol == CommitProtocol.Parallel)
-        {
-            FallBack(attempt);
-            return;
-        }
-        if (error is not null)
-        {
-            // If the outcome is unknown, the Decide may still commit, so do not abort. The participants keep their
-            // locks until the log shows the outcome.
-            if (error.OutcomeUnknown) End(attempt);
-            else Abort(attempt);
-            Fail(request, error);
-            return;
-        }
+        attempt.DecideState = error is null ? DecideState.Applied
+            : error.OutcomeUnknown ? DecideState.Unknown : DecideState.InNoLog;
+        Continue(attempt, CoordinatorRules.OfDecide(result.Status, error),
+            new Reply(request.Kind == CommandKind.Transaction ? result with { CommitSecond = null } : result, error));
+    }
 
-        End(attempt);
+    /// <summary>
+    /// Ends the attempt, and sends its outcome to the participants if this node knows it. A participant that receives
+    /// nothing keeps its locks, and asks for the outcome later.
+    /// </summary>
+    private void End(Attempt attempt)
+    {
+        _running.Remove(attempt.Id);
+        owners.End(attempt.Id, time.Now);
+        if (attempt.Request.Protocol == CommitProtocol.Read) return;
         // Only the commit record proves a commit, because the result can be the stored one of any earlier write with
-        // the same id. If the replica is replacing its state, the participants have to ask for the outcome.
-        if (request.Replica.Machine is { } machine)
+        // the same id. A replica that is replacing its state has no machine, and so cannot look the record up.
+        if (attempt is { DecideState: DecideState.Applied, Request.Replica.Machine: { } machine })
             Finish(attempt, new CommandResult { CommitSecond = machine.Commits.Find(attempt.Id)?.Second });
+        else if (attempt.DecideState == DecideState.InNoLog)
+            foreach (var (group, abort) in attempt.Rounds.Finishes(default)) participants.Call(group, abort);
+    }
 
-        if (result.Status != CommandStatus.Aborted)
-            Answer(attempt, request.Kind == CommandKind.Transaction ? result with { CommitSecond = null } : result);
-        else if (request.Protocol == CommitProtocol.Parallel) Start(request with { Protocol = CommitProtocol.Ordered });
-        else Restart(request);
+    private void Finish(Attempt attempt, CommandResult decided)
+    {
+        var replica = attempt.Request.Replica;
+        attempt.Rounds.Unlocked(replica.Group, index: 0);
+        var finishes = attempt.Rounds.Finishes(decided);
+        if (TransactionAttempt.HasCommitRecord(decided)) delivery.Deliver(replica, attempt.Id, finishes);
+        else foreach (var (group, command) in finishes) participants.Call(group, command);
+    }
+
+    private void AnswerRead(Attempt attempt)
+    {
+        var request = attempt.Request;
+        var decision = request.Decide(attempt.Rounds, ids.UnixSecond).DecideTransaction;
+        var revision = request.Cut.Parts.Index().SelectMany(part => attempt.Rounds.Records.Revisions(part.Index))
+            .First(each => each.Range.Id == request.Cut.FirstRange.Id).Revision;
+        var result = new CommandResult((CommandStatus)decision.Status, revision)
+        {
+            Succeeded = decision.Succeeded, Response = decision.Response.ToByteArray(),
+        };
+        request.Replica.Load.CountRead(request.Cut.FirstRange.Id, AccessedKeys.AllOf(request.Transaction)[0].Key.Span);
+        Answer(attempt, result);
     }
 
     private void Answer(Attempt attempt, CommandResult result)
@@ -335,17 +255,48 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
             if (request.Kind == CommandKind.Transaction && !result.Succeeded) counts.CountFailedCompare();
         }
         Leave(request);
-        if (result.Status == CommandStatus.EpochNotMatch && moving.TryRepeat(request.Batch)) return;
         request.Batch.Applied([result]);
     }
 
-    private void Finish(Attempt attempt, CommandResult decided)
+    private void Fail(CrossRangeRequest request, NodeError error)
     {
-        var replica = attempt.Request.Replica;
-        attempt.Rounds.Unlocked(replica.Group, index: 0);
-        var finishes = attempt.Rounds.Finishes(decided);
-        if (TransactionAttempt.HasCommitRecord(decided)) delivery.Deliver(replica, attempt.Id, finishes);
-        else foreach (var (group, command) in finishes) participants.Call(group, command);
+        Leave(request);
+        request.Batch.Failed(error);
+    }
+
+    private void Restart(CrossRangeRequest request)
+    {
+        counts.CountRestart();
+        Start(request);
+    }
+
+    private void RunOrdered(Attempt attempt)
+    {
+        var request = attempt.Request;
+        // The lock queues bound their own waiters, which must not keep transactions on other keys from starting.
+        if (attempt.HasMetLock) _limiters.GetValueOrDefault(LimiterKeyOf(request))?.Release(request);
+        Start(request with { Protocol = CommitProtocol.Ordered });
+    }
+
+    private void ProposePlain(CrossRangeRequest request)
+    {
+        Leave(request);
+        request.Batch.Plan = WritePlan.Proposed;
+        propose(request.Batch);
+    }
+
+    private void AwaitRange(CrossRangeRequest request, in Reply reply)
+    {
+        Leave(request);
+        if (moving.TryRepeat(request.Batch)) return;
+        if (reply.ToCallerError() is { } error) request.Batch.Failed(error);
+        else request.Batch.Applied([reply.Result]);
+    }
+
+    private void AwaitIndex(CrossRangeRequest request)
+    {
+        Leave(request);
+        moving.Repeat(request.Batch);
     }
 
     private void Leave(CrossRangeRequest request)
@@ -354,10 +305,23 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         request.Replica.Unqueue(request.Batch);
     }
 
-    private void Fail(CrossRangeRequest request, NodeError error)
+    /// <summary>The reply to the Decide, or to a step that has failed in a participant.</summary>
+    private readonly record struct Reply(CommandResult Result, NodeError? Error, GroupId? Participant = null)
     {
-        Leave(request);
-        request.Batch.Failed(error);
+        public NodeError? ToCallerError() =>
+            Participant is { } group ? Participants.Refusal(group, Result, Error) : Error;
+    }
+
+    /// <summary>What this node knows about the Decide when the attempt ends.</summary>
+    private enum DecideState
+    {
+        /// <summary>Only this node could propose the Decide, so the attempt can never commit.</summary>
+        InNoLog,
+
+        /// <summary>The Decide may still commit, so the attempt must not be aborted.</summary>
+        Unknown,
+
+        Applied,
     }
 
     private sealed class Attempt(CrossRangeRequest request, AttemptRounds rounds)
@@ -370,10 +334,17 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
         public IEnumerator<List<AttemptStep>> Round { get; } = rounds.All().GetEnumerator();
 
+        public bool LeadsTerm => request.Replica.View is { IsLeader: true } role && role.Term.Value == Id.Term;
+
+        public Locality Locality => request.Batch.Plan is not null || !rounds.IsLocal ? Locality.Remote
+            : request.WritePlan is WritePlan.Previewed or WritePlan.Read ? Locality.Local : Locality.PredictedRemote;
+
         /// <summary>Whether a step that does not wait has found one of its keys locked.</summary>
         public bool HasMetLock { get; set; }
 
         /// <summary>The proposal of the Decide command, or null until it is proposed.</summary>
         public GroupProposal? Decision { get; set; }
+
+        public DecideState DecideState { get; set; }
     }
 }

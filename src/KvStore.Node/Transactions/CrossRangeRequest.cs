@@ -14,8 +14,9 @@ namespace KvStore.Node.Transactions;
 /// <summary>A caller's transaction across ranges, divided into one part per group.</summary>
 /// <param name="Batch">The batch whose only command is the transaction.</param>
 /// <param name="Replica">This node's replica of the group that owns the first key.</param>
+/// <param name="Cut">The parts of the transaction.</param>
 internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica, Transaction Transaction,
-    TransactionPlan Plan, ulong LowestAwaited, ulong Sequence)
+    TransactionPlan Cut, ulong LowestAwaited, ulong Sequence)
 {
     /// <summary>The kind of the caller's command. Any command is run as a transaction if its entries need it.</summary>
     public CommandKind Kind { get; private init; }
@@ -31,6 +32,9 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
     /// <summary>Whether the caller has met a conflict, and has taken a reservation or a turn.</summary>
     public bool IsContended => !Transaction.Reservation.IsEmpty || Transaction.Turn != 0;
 
+    /// <summary>Whether a refusal is not the answer yet, because a load applies its puts until one fails.</summary>
+    public bool IsDivisibleLoad => Kind == CommandKind.Load && Transaction.Success.Count > 1;
+
     /// <exception cref="NodeException">The request is invalid.</exception>
     public static CrossRangeRequest Read(WriteBatch batch, GroupReplica replica, ClusterMap map)
     {
@@ -45,22 +49,22 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
             throw new NodeException(RangeOwnershipErrors.Replaced(map, view.Route, range));
         var transaction = commands.Current.Kind == CommandKind.Transaction ? batch.Commands.ReadTransaction()
             : EquivalentTransaction.Of(commands.Current, range.Keys, EquivalentTransaction.LoadPutsMax);
-        TransactionPlan plan;
+        TransactionPlan cut;
         try
         {
-            plan = TransactionPlan.Cut(transaction, range.Keyspace, map.Ranges);
+            cut = TransactionPlan.Cut(transaction, range.Keyspace, map.Ranges);
         }
         catch (TransactionRefusedException e)
         {
             throw new NodeException(NodeError.Of(
                 new CommandRefusal(e.Status, "transaction." + e.Message, e.Keys) { Cause = e.Refusal.Cause }));
         }
-        return plan.FirstRange.Id == range.Id
-            ? new CrossRangeRequest(batch, replica, transaction, plan, view.LowestAwaited, commands.Current.Sequence)
+        return cut.FirstRange.Id == range.Id
+            ? new CrossRangeRequest(batch, replica, transaction, cut, view.LowestAwaited, commands.Current.Sequence)
             {
                 Kind = commands.Current.Kind,
             }
-            : throw Invalid($"route: the first key belongs to range {plan.FirstRange.Id}, not {range.Id}");
+            : throw Invalid($"route: the first key belongs to range {cut.FirstRange.Id}, not {range.Id}");
     }
 
     /// <summary>Returns the request with the protocol that it tries first.</summary>
@@ -94,17 +98,14 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         return With(changed);
     }
 
-    /// <summary>
-    /// Returns the first half of a load that has been refused, or null if the refusal is the answer. A load applies its
-    /// puts up to the first one that fails.
-    /// </summary>
-    public CrossRangeRequest? Shorten() => Kind == CommandKind.Load && Transaction.Success is { Count: > 1 } puts
-        ? With(new Transaction { Success = { puts.Take(puts.Count / 2) } }) : null;
+    /// <summary>Returns the first half of a load for which <see cref="IsDivisibleLoad"/> holds.</summary>
+    public CrossRangeRequest FirstHalf() =>
+        With(new Transaction { Success = { Transaction.Success.Take(Transaction.Success.Count / 2) } });
 
     private CrossRangeRequest With(Transaction changed) => this with
     {
         Transaction = changed,
-        Plan = TransactionPlan.Cut(changed, Plan.FirstRange.Keyspace, Plan.Parts.SelectMany(part => part.Ranges)),
+        Cut = TransactionPlan.Cut(changed, Cut.FirstRange.Keyspace, Cut.Parts.SelectMany(part => part.Ranges)),
     };
 
     private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));

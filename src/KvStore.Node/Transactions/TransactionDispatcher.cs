@@ -67,8 +67,8 @@ internal sealed class TransactionDispatcher
             return true;
         }
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RetriedBatch)
-            KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
-        if (request.Plan.Parts.Count == 1 && plan == WritePlan.Proposed) return false;
+            KeyLocks.Release(token, except: request.Cut.Parts.Select(part => part.Group));
+        if (request.Cut.Parts.Count == 1 && plan == WritePlan.Proposed) return false;
         if (batch is HotKeyCommit commit) commit.SpansGroups = true;
         if (batch is RetriedBatch repeated)
         {

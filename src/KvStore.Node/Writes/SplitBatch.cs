@@ -13,7 +13,9 @@ namespace KvStore.Node.Writes;
 /// order of the commands on each key. Only the <see cref="GroupCalls"/> worker uses it.
 /// </summary>
 /// <param name="batch">The caller's batch.</param>
-/// <param name="results">Its results so far. The commands that need a coordinator remain to be run.</param>
+/// <param name="results">
+/// Its results so far, which are empty if it was never proposed. The commands that need a coordinator remain to be run.
+/// </param>
 /// <param name="calls">The worker.</param>
 /// <param name="propose">Submits a write at the beginning of the write path.</param>
 internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, GroupCalls calls,
@@ -23,20 +25,24 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
 
     private readonly BatchCommands _commands = new(batch.Commands);
 
+    /// <summary>The result of each command, or null if the command has not been applied.</summary>
+    private readonly CommandResult?[] _results =
+        results.Length == 0 ? new CommandResult?[batch.Commands.Count] : Array.ConvertAll(results, IfApplied);
+
     /// <summary>The keys of the commands that the caller may retry. No later command on them may run before.</summary>
     private readonly HashSet<ByteString> _postponedKeys = [];
 
     private bool _hasPostponedInterval;
-    private int _next = Array.FindIndex(results, result => result.Status == CommandStatus.NeedsCoordinator);
+    private int _next;
     private int _running;
     private NodeError? _error;
 
     public void RunWave()
     {
         var (keys, wave) = (new HashSet<ByteString>(), new List<int>());
-        for (; _error is null && _next < results.Length && wave.Count < WaveCommandsMax; _next++)
+        for (; _error is null && _next < _results.Length && wave.Count < WaveCommandsMax; _next++)
         {
-            if (results[_next].Status != CommandStatus.NeedsCoordinator) continue;
+            if (_results[_next] is not null) continue;
             var (named, hasInterval) = KeysOf(_next);
             if (wave.Count > 0 && (hasInterval || keys.Overlaps(named))) break;
             if (_hasPostponedInterval || (hasInterval ? _postponedKeys.Count > 0 : _postponedKeys.Overlaps(named)))
@@ -53,6 +59,9 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
         foreach (var position in wave) Propose(position);
     }
 
+    private static CommandResult? IfApplied(CommandResult result) =>
+        result.Status == CommandStatus.NeedsCoordinator ? null : result;
+
     private (List<ByteString> Keys, bool HasInterval) KeysOf(int position)
     {
         var uses = AccessedKeys.AllOf(EquivalentTransaction.Of(_commands[position], range: default, int.MaxValue));
@@ -68,8 +77,6 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
 
     private void Propose(int position)
     {
-        // If the command fails without a result, the caller is told that it has not been applied and can be retried.
-        results[position] = new CommandResult(CommandStatus.KeyLocked, default);
         propose(new InternalWrite((write, result, error) => calls.Post(() => Completed(position, write, result, error)))
         {
             Commands = _commands.Select([position]), Deadline = batch.Deadline, Origin = batch.Origin,
@@ -79,9 +86,9 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
 
     private void Completed(int position, WriteBatch write, CommandResult result, NodeError? error)
     {
-        if (error is null) results[position] = result;
+        if (error is null) _results[position] = IfApplied(result);
         else if (_error is not { OutcomeUnknown: true }) _error = error;
-        if (!results[position].IsFinal) Postpone(position);
+        if (_results[position] is not { IsFinal: true }) Postpone(position);
         if (--_running > 0) return;
         batch.Stages.Add(write.Stages);
         RunWave();
@@ -89,13 +96,14 @@ internal sealed class SplitBatch(WriteBatch batch, CommandResult[] results, Grou
 
     private void Answer()
     {
-        for (var i = 0; i < results.Length; i++)
-            if (results[i].Status == CommandStatus.NeedsCoordinator) results[i] = new(CommandStatus.KeyLocked, default);
+        // KeyLocked tells the caller that a command has not been applied and can be retried.
+        var answers = Array.ConvertAll(_results,
+            result => result ?? new CommandResult(CommandStatus.KeyLocked, default));
 
         // If some commands were applied, an error that promises no effect would be wrong.
         if (_error is not null
-            && (_error.OutcomeUnknown || Array.TrueForAll(results, result => result.Status == CommandStatus.KeyLocked)))
+            && (_error.OutcomeUnknown || Array.TrueForAll(answers, result => result.Status == CommandStatus.KeyLocked)))
             batch.Failed(_error);
-        else batch.Applied(results);
+        else batch.Applied(answers);
     }
 }

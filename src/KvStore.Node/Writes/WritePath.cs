@@ -43,8 +43,6 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     GroupCalls calls, TransactionDispatcher transactions, HandOffWriteRetrier moving,
     NodeFailure failure, ITimeSource time, Func<bool> isStopping)
 {
-    private static readonly CommandResult Uncoordinated = new(CommandStatus.NeedsCoordinator, default);
-
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
     /// <summary>Takes a batch, whose callbacks report the outcome, possibly before this method returns.</summary>
@@ -69,13 +67,12 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     /// </summary>
     public void Answer(WriteBatch batch, CommandResult[] results)
     {
-        var worker = calls.For(replicas.View.Map?.Find(batch.Commands.Route.Range)?.Group ?? GroupId.Meta);
         if (!Array.Exists(results, result => result.Status == CommandStatus.NeedsCoordinator)) batch.Applied(results);
-        else if (results.Length > 1) worker.Post(new SplitBatch(batch, results, worker, Propose).RunWave);
+        else if (results.Length > 1) Split(batch, results);
         else
         {
             batch.Plan = WritePlan.Coordinated;
-            worker.Post(() => Propose(batch));
+            WorkerOf(batch).Post(() => Propose(batch));
         }
     }
 
@@ -189,7 +186,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         if (plan == WritePlan.Coordinated && batch.Commands.Count > 1)
         {
             replica.Unqueue(batch);
-            Answer(batch, [.. Enumerable.Repeat(Uncoordinated, batch.Commands.Count)]);
+            Split(batch, results: []);
         }
         else if ((batch.Commands.AcrossRanges || plan != WritePlan.Proposed)
             && transactions.TryCoordinate(batch, replica, plan))
@@ -201,6 +198,16 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         }
         else replica.Loop.Post(LoopInput.Propose(replica, batch));
     }
+
+    /// <summary>Runs the commands that have no result yet separately, because each needs its own Decide.</summary>
+    private void Split(WriteBatch batch, CommandResult[] results)
+    {
+        var worker = WorkerOf(batch);
+        worker.Post(new SplitBatch(batch, results, worker, Propose).RunWave);
+    }
+
+    private GroupCalls WorkerOf(WriteBatch batch) =>
+        calls.For(replicas.View.Map?.Find(batch.Commands.Route.Range)?.Group ?? GroupId.Meta);
 
     private static List<LeaseId> Unknown(IReadOnlyList<LeaseId> leases, GroupReplica replica) =>
         [.. leases.Where(lease => replica.Machine is not { } machine || !machine.Leases.Knows(lease))];

@@ -278,8 +278,8 @@ public sealed class IndexedWriteTests
         var batch = VirtualBatch.Of(cluster.Records, cluster.World.SoonEnough, session: null,
             Put("acct/1", "1"), Put("acct/1", "2"), Put("acct/2", "3"));
         var answers = new Queue<CommandStatus>([CommandStatus.ResourceExhausted, CommandStatus.Ok, CommandStatus.Ok]);
-        new SplitBatch(batch, [.. Enumerable.Repeat(new CommandResult(CommandStatus.NeedsCoordinator, default), 3)],
-            cluster.World.Nodes[0].Node.Calls, write => write.Applied([new(answers.Dequeue(), default)])).RunWave();
+        new SplitBatch(batch, results: [], cluster.World.Nodes[0].Node.Calls,
+            write => write.Applied([new(answers.Dequeue(), default)])).RunWave();
         Assert.Equal([CommandStatus.ResourceExhausted, CommandStatus.KeyLocked, CommandStatus.Ok],
             cluster.World.Run(batch.Done).Select(result => result.Status));
     }
