@@ -202,7 +202,7 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
                 LockWaits = LockWaits, CpuTimePerCore = services.CpuTimePerCore, PromiseLimit = promiseLimit,
-                Health = Health, IndexToRelease = wal.QuietGroups.IndexToRelease,
+                Health = Health, IndexToRelease = WalWriter.IndexToRelease,
                 CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
                     new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),
             });

@@ -162,6 +162,10 @@ internal sealed class WalWriter : NodeWorker
         return again is { } wait ? now + wait : null;
     }
 
+    /// <inheritdoc cref="QuietGroups.IndexToRelease"/>
+    public LogIndex IndexToRelease(GroupId group) =>
+        MayReleaseEarly(group) ? _wal.QuietGroups.IndexToRelease(group) : LogIndex.None;
+
     /// <summary>
     /// A stopped replica cannot checkpoint. While a node of the group is unresponsive, the followers keep their entries
     /// too, because any of them may lead when that node returns.

@@ -57,8 +57,10 @@ public sealed class EarlyLogReleaseTests
         Assert.Equal((isLong, false), (copied.Contains(busy), copied.Contains(idle)));
     }
 
-    [Fact]
-    public void Followers_keep_the_log_of_an_idle_group_while_one_of_its_nodes_is_down()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Followers_keep_the_log_of_a_quiet_group_while_one_of_its_nodes_is_down(int checkpoints)
     {
         using var cluster = Started(nodes: 3);
         var idle = cluster.RangeOf(IdleKeyOf(cluster)).Group;
@@ -66,6 +68,8 @@ public sealed class EarlyLogReleaseTests
         cluster.RunFor(TimeSpan.FromSeconds(6));
 
         for (var i = 0; i < 50; i++) cluster.Put("a", Value);
+        for (var i = 0; i < checkpoints; i++) cluster.Put(IdleKeyOf(cluster), new string('x', SegmentBytes));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
         Assert.All(cluster.Up, node => Assert.Equal(new LogIndex(1), cluster.StatusOf(node, idle).First));
     }
