@@ -194,6 +194,16 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         var indexes = Client.Keyspace("other").Indexes;
         Assert.Equal(index, Assert.Single(await indexes.ListAsync()).Definition);
         Assert.Equal(1, await indexes.CountAsync("t/", "name", new() { Equal = ["eu/acme", "ann"] }));
+
+        var map = await Client.Cluster.MapAsync();
+        foreach (var (prefix, isCovered) in new[] { ("t/us/copy/", true), ("t/old/eu/acme/", false) })
+        {
+            var warnings = new List<string>();
+            await IndexRestorer.RunAsync(Client, KeyspaceSet.Of(map, map.Ranges, isComplete: true)!.Live,
+                new("other", "t/eu/acme/", "other", prefix), TimeProvider.System, new(Assert.Fail, warnings.Add),
+                default);
+            Assert.Equal(isCovered, warnings.Count == 0);
+        }
     }
 
     [Fact]

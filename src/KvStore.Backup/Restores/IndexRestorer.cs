@@ -29,7 +29,8 @@ internal static class IndexRestorer
                 if (target.Map(saved) is not { } prefix)
                 {
                     if (target.Prefix.Span.StartsWith(saved)
-                        && !await IsCoveredAsync(client, target, index.Name, cancellationToken).ConfigureAwait(false))
+                        && !await IsCoveredAsync(client, target, saved, index.Name, cancellationToken)
+                            .ConfigureAwait(false))
                         notices.Warn($"the index '{index.Name}' on '{(KvBytes)saved}' is not restored, because only "
                             + "a part of its prefix is. If the restored records need it, run kvctl index create");
                     continue;
@@ -54,9 +55,21 @@ internal static class IndexRestorer
     }
 
     /// <summary>Whether the target has an index of this name that covers the restored keys.</summary>
-    private static async Task<bool> IsCoveredAsync(IKvClient client, RestoreTarget target, string name,
+    private static async Task<bool> IsCoveredAsync(IKvClient client, RestoreTarget target, byte[] saved, string name,
         CancellationToken cancellationToken) =>
         (await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false)).Keyspaces
         .Where(keyspace => keyspace.Name == target.Into).SelectMany(keyspace => keyspace.Indexes)
-        .Any(index => index.Name == name && target.As.Span.StartsWith(index.Prefix.Span));
+        .Any(index => index.Name == name && target.As.Span.StartsWith(index.Prefix.Span)
+            && (index.Fields[0].Type != KvIndexFieldType.Tenant || KeepsTenants(target, saved, index)));
+
+    /// <summary>Whether the new prefix leaves the subprefix of each key where a per-tenant index expects it.</summary>
+    private static bool KeepsTenants(RestoreTarget target, byte[] saved, KvIndexDefinition index) =>
+        AfterTenant(target.As.Span[index.Prefix.Length..], index.Fields[0].Segments)
+        == AfterTenant(target.Prefix.Span[saved.Length..], index.Fields[0].Segments);
+
+    private static (int MissingSlashes, KvBytes Remainder) AfterTenant(ReadOnlySpan<byte> key, int slashes)
+    {
+        for (; slashes > 0 && key.IndexOf((byte)'/') is >= 0 and var at; slashes--) key = key[(at + 1)..];
+        return (slashes, slashes > 0 ? default(KvBytes) : key.ToArray());
+    }
 }

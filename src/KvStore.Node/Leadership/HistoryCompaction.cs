@@ -2,6 +2,7 @@ using KvStore.Node.Backups;
 using KvStore.Node.Memory;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -51,7 +52,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
         if (_ranges.Count > ranges.Count)
             foreach (var gone in _ranges.Keys.Except(ranges.Select(range => range.Descriptor.Id)).ToList())
                 _ranges.Remove(gone);
-        var budgeted = Math.Max(RangesBudgeted, ranges.Count(range => range.Descriptor.Epoch == 1));
+        var budgeted = AllowancesOf(ranges.Select(range => range.Descriptor));
         _revisionsKept = options.HistoryRevisionsKept;
         if (ranges.Count <= budgeted) return;
         var (budget, left) = (options.HistoryRevisionsKept * (ulong)budgeted, (ulong)ranges.Count);
@@ -65,6 +66,11 @@ internal sealed class HistoryCompaction(NodeOptions options)
             (budget, left) = (budget - retained, left - 1);
         }
     }
+
+    /// <summary>A per-tenant index is created with many ranges, which together get one allowance.</summary>
+    public static int AllowancesOf(IEnumerable<RangeDescriptor> ranges) => Math.Max(RangesBudgeted, ranges
+        .Where(range => range.Epoch == 1).CountBy(range => range.Keyspace)
+        .Sum(keyspace => keyspace.Key.IsIndex ? 1 : keyspace.Value));
 
     private static ulong RevisionsRetained(OwnedRange range)
     {

@@ -1,6 +1,7 @@
 using KvStore.Node.Leadership;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
@@ -10,6 +11,13 @@ namespace KvStore.Node.Tests.StateMachine;
 /// <summary>Which compactions a leader proposes.</summary>
 public sealed class HistoryCompactionTests
 {
+    [Theory]
+    [InlineData(5UL, 10)]
+    [InlineData(5UL | 1UL << 52, 2)]
+    public void The_ranges_of_an_index_share_one_allowance_of_history(ulong keyspace, int allowances) =>
+        Assert.Equal(allowances, HistoryCompaction.AllowancesOf(Enumerable.Range(1, 10).Select(id =>
+            new RangeDescriptor(new RangeId((ulong)id), 1, new GroupId(1), new(keyspace), default, default))));
+
     [Fact]
     public void History_that_is_compacted_but_not_yet_freed_does_not_break_the_hold_of_a_backup()
     {
