@@ -177,7 +177,7 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backup_keeps_a_local_index_in_a_format_that_earlier_releases_refuse()
+    public async Task A_backup_keeps_a_tenant_index_in_a_format_that_earlier_releases_refuse()
     {
         var index = new KvIndexDefinition("t/", "name", KvIndexField.Tenant(2, "users/"), new KvIndexField("/name"));
         await Client.Indexes.CreateAsync(index);

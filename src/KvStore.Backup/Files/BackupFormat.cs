@@ -20,11 +20,11 @@ internal static class BackupFormat
     /// </summary>
     public const int Enforced = 5;
 
-    /// <summary>The format of a manifest with an index that is local to a tenant.</summary>
-    public const int LocalIndexes = 6;
+    /// <summary>The format of a manifest with a per-tenant index.</summary>
+    public const int TenantIndexes = 6;
 
     /// <summary>The newest format that this release reads. It also reads all earlier ones.</summary>
-    public const int Newest = LocalIndexes;
+    public const int Newest = TenantIndexes;
 
     public const string LinesExtension = ".jsonl.zst";
     public const string LeasesFile = "leases" + LinesExtension;
@@ -39,7 +39,7 @@ internal static class BackupFormat
     /// <summary>Returns the format of a complete backup or a log segment with these keyspaces.</summary>
     public static int Of(KeyspaceSet? keyspaces) =>
         keyspaces?.Live.Exists(keyspace => (keyspace.Indexes ?? []).Any(
-            index => index.Fields.Exists(each => each.Segments > 0))) == true ? LocalIndexes
+            index => index.Fields.Exists(each => each.Segments > 0))) == true ? TenantIndexes
         : keyspaces?.Live.Exists(keyspace => keyspace.OwnLocks || (keyspace.Indexes ?? []).Any(
             index => index.Enforced || index.Fields.Exists(each => each.Fold || each.Required))) == true ? Enforced
         : keyspaces?.Live.Exists(keyspace => keyspace.Indexes is not null) == true ? Indexed : Current;

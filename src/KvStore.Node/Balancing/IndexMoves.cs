@@ -8,7 +8,7 @@ namespace KvStore.Node.Balancing;
 
 /// <summary>
 /// Keeps an index in the group of its records, because a write is then one log command. Once a global index is large,
-/// or its records span several groups, its ranges are balanced like any others. A local index follows piece by piece.
+/// or its records span several groups, its ranges are balanced like any others. A per-tenant index follows piece by piece.
 /// </summary>
 internal sealed class IndexMoves(ClusterSurvey survey)
 {
@@ -27,14 +27,14 @@ internal sealed class IndexMoves(ClusterSurvey survey)
            select (index, homes[0], ranges),
     ];
 
-    private readonly List<LocalIndexMoves> _local =
+    private readonly List<TenantIndexMoves> _local =
     [
         .. from index in survey.Map.Indexes
            where index is { Schema.Tenants: not null, State: not IndexState.Dropping }
-           select new LocalIndexMoves(survey, index),
+           select new TenantIndexMoves(survey, index),
     ];
 
-    /// <inheritdoc cref="LocalIndexMoves.Blocker"/>
+    /// <inheritdoc cref="TenantIndexMoves.Blocker"/>
     public string? Blocker => _local.Select(index => index.Blocker).FirstOrDefault(blocker => blocker is not null);
 
     public static PlannedStep Following(IndexDescriptor index, RangeDescriptor range, GroupId home) =>

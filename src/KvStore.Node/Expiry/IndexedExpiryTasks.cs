@@ -11,8 +11,8 @@ namespace KvStore.Node.Expiry;
 
 /// <summary>
 /// Makes a group's leader delete the <see cref="ExpiredRecords"/>. Each <see cref="IndexedInterval"/> has its own loop,
-/// so an unavailable index delays only its own records. The records stay listed until they are deleted, so a failed
-/// loop needs no other remedy than the next search.
+/// so an unavailable index delays only the records under its prefix, of all tenants. The records stay listed until they
+/// are deleted, so a failed loop needs no other remedy than the next search.
 /// </summary>
 internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, WritePath writes, ITimeSource time)
 {

@@ -26,7 +26,7 @@ internal static class IndexRules
 
     /// <summary>Returns the feature that the cluster must have before the definition is proposed.</summary>
     public static ClusterFeature FeatureOf(IndexDefinition? index) =>
-        index?.Fields.Any(IsTenant) == true ? ClusterFeature.LocalIndexes
+        index?.Fields.Any(IsTenant) == true ? ClusterFeature.TenantIndexes
         : index?.Fields.Any(field => field.Fold || field.Required) == true ? ClusterFeature.FieldOptions
         : ClusterFeature.Indexes;
 

@@ -4,7 +4,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>An interval of a local index, and the group that has all records of its tenants.</summary>
+/// <summary>An interval of a per-tenant index, and the group that has all records of its tenants.</summary>
 internal readonly record struct IndexPiece(KeyBounds Entries, GroupId Home)
 {
     /// <summary>
@@ -12,7 +12,7 @@ internal readonly record struct IndexPiece(KeyBounds Entries, GroupId Home)
     /// creates the ranges of an index from the result, so it must never change.
     /// </summary>
     /// <param name="map">The cluster map.</param>
-    /// <param name="index">A local index.</param>
+    /// <param name="index">A per-tenant index.</param>
     public static List<IndexPiece> AllOf(ClusterMap map, IndexSchema index)
     {
         var spans = new List<(KeyBounds Keys, GroupId Group)>();

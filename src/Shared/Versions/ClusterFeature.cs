@@ -109,7 +109,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature ClosingLeases = new(8, "closing a lease in every group before it ends");
     public static readonly ClusterFeature EitherDay = new(8, "a cron job that matches either day field");
     public static readonly ClusterFeature EvictingLeaders = new(8, "evicting the leaders of a node");
-    public static readonly ClusterFeature LocalIndexes = new(8, "an index that is local to a tenant");
+    public static readonly ClusterFeature TenantIndexes = new(8, "a per-tenant index");
     public static readonly ClusterFeature LinearizableMaps = new(8, "a linearizable read of the cluster map");
     public static readonly ClusterFeature WholeRefusedKeys = new(8, "storing whole keys in the refusals of indexes");
 

@@ -51,7 +51,7 @@ public sealed class StandbyIndexTests : IDisposable
     }
 
     [Fact]
-    public void A_local_index_is_built_and_maintained_in_both_groups_and_is_enforced_after_a_promotion()
+    public void A_tenant_index_is_built_and_maintained_in_both_groups_and_is_enforced_after_a_promotion()
     {
         Replay(("1a/users/1", User("cy")), ("3a/users/1", User("dan")));
         _cluster.World.Run(_cluster.Caller().Indexes.DropAsync(Named("email"), _cluster.World.SoonEnough,

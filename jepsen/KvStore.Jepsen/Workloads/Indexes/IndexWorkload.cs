@@ -36,7 +36,7 @@ internal sealed class IndexWorkload : IWorkload
 
     private bool IsSetUp => _indexes.Length > 0;
 
-    private bool HasLocalIndexes => _indexes.Contains(ModelIndex.Handles);
+    private bool HasTenantIndexes => _indexes.Contains(ModelIndex.Handles);
 
     public string PickCut(Random random) => random.Next(4) switch
     {
@@ -60,7 +60,7 @@ internal sealed class IndexWorkload : IWorkload
         {
             (false, true, _) => actor.ReadAsync(People, SetUp, SetUpAsync),
             (true, true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
-            (true, true, 3) when !HasLocalIndexes => actor.ReadAsync(People, SetUp, SetUpAsync),
+            (true, true, 3) when !HasTenantIndexes => actor.ReadAsync(People, SetUp, SetUpAsync),
             (true, true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
             (true, false, < 3) => ClaimAsync(actor),
             _ => actor.WriteAsync(People, "write-document", null, async client =>
@@ -178,7 +178,7 @@ internal sealed class IndexWorkload : IWorkload
     private Task<bool> ClaimAsync(RecordingClient actor)
     {
         var number = Interlocked.Increment(ref _claims);
-        var member = HasLocalIndexes && number % 4 < 2 ? ModelIndex.Handles.Name : ModelIndex.Names.Name;
+        var member = HasTenantIndexes && number % 4 < 2 ? ModelIndex.Handles.Name : ModelIndex.Names.Name;
         var name = $"{member}-{number / 2}";
         return actor.WriteAsync(Claims, IndexHistory.Claim, name, async client =>
             (await Task.WhenAll(TryAsync(client, 'a', name), TryAsync(client, 'z', name.ToUpperInvariant())))

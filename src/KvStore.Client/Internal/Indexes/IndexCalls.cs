@@ -126,7 +126,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     {
         ArgumentNullException.ThrowIfNull(index);
         if (index.IsPerTenant)
-            await keyspace.Client.RequireAsync(ClusterFeature.LocalIndexes, _timeout, cancellationToken)
+            await keyspace.Client.RequireAsync(ClusterFeature.TenantIndexes, _timeout, cancellationToken)
                 .ConfigureAwait(false);
         if (index.Fields.Any(field => field.IsFolded || field.IsRequired))
             await keyspace.Client.RequireAsync(ClusterFeature.FieldOptions, _timeout, cancellationToken)

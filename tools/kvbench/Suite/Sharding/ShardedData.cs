@@ -45,7 +45,7 @@ internal sealed record ShardedData(ShardedCluster Cluster, string Name, int Grou
     /// until their entries have followed the records. If they do not follow in time, the copy is still returned, so
     /// that a measurement shows the consequence.
     /// </summary>
-    public async Task<ShardedData> WithLocalIndexesAsync(CancellationToken interrupted)
+    public async Task<ShardedData> WithTenantIndexesAsync(CancellationToken interrupted)
     {
         var keyspace = $"{Name}-tenants";
         await FillAsync(keyspace, async () =>

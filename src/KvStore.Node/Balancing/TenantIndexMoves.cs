@@ -7,17 +7,17 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Splits and moves the ranges of one local index until each <see cref="IndexPiece"/> is in the group of its records.
+/// Splits and moves the ranges of one per-tenant index until each <see cref="IndexPiece"/> is in the group of its records.
 /// The entries of a tenant whose records span groups are balanced like any other keys.
 /// </summary>
-internal sealed class LocalIndexMoves
+internal sealed class TenantIndexMoves
 {
     private readonly ClusterMap _map;
     private readonly IndexDescriptor _index;
     private readonly List<IndexPiece> _pieces;
     private readonly ILookup<GroupId, RangeLoadSnapshot> _entries, _records;
 
-    public LocalIndexMoves(ClusterSurvey survey, IndexDescriptor index)
+    public TenantIndexMoves(ClusterSurvey survey, IndexDescriptor index)
     {
         (_map, _index, _pieces) = (survey.Map, index, IndexPiece.AllOf(survey.Map, index.Schema));
         var ranges = survey.Groups.SelectMany(group => group.Ranges).ToList();

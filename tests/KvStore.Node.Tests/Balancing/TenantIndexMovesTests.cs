@@ -12,8 +12,8 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Balancing;
 
-/// <summary>The records of a local index are in two groups, which are divided at the tenant "m".</summary>
-public sealed class LocalIndexMovesTests
+/// <summary>The records of a per-tenant index are in two groups, which are divided at the tenant "m".</summary>
+public sealed class TenantIndexMovesTests
 {
     private static readonly GroupId[] Groups = [new(2), new(3)];
 

@@ -15,7 +15,7 @@ using static KvStore.Node.Tests.StateMachine.GroupHarness;
 namespace KvStore.Node.Tests.Indexes;
 
 /// <summary>The records are "acct/TENANT/users/...", and their email addresses are unique within a tenant.</summary>
-public sealed class LocalIndexTests : IDisposable
+public sealed class TenantIndexTests : IDisposable
 {
     private static readonly string[] Tenants = ["a", "g", "m", "t"];
 
