@@ -5,7 +5,7 @@ namespace KvStore.Jepsen.Nemeses;
 /// <summary>
 /// Skews the nodes' clocks. Offsets differ by years, and rates differ by up to the drift that leases tolerate
 /// (ClockDriftMaxFraction, 0.05 between any two nodes). The drift is constant or alternates in sign. Each fault
-/// restarts a node with a new clock. The wall clock is not changed, because the consistency of data never depends on it.
+/// restarts a node with a new clock. The wall clock is not changed, because consistency does not depend on it.
 /// </summary>
 internal sealed class ClockNemesis : INemesis
 {

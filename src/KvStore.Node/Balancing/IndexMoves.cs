@@ -8,7 +8,8 @@ namespace KvStore.Node.Balancing;
 
 /// <summary>
 /// Keeps an index in the group of its records, because a write is then one log command. Once a global index is large,
-/// or its records span several groups, its ranges are balanced like any others. A per-tenant index follows piece by piece.
+/// or its records span several groups, its ranges are balanced like any others. A per-tenant index follows piece by
+/// piece.
 /// </summary>
 internal sealed class IndexMoves(ClusterSurvey survey)
 {

@@ -7,8 +7,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Splits and moves the ranges of one per-tenant index until each <see cref="IndexPiece"/> is in the group of its records.
-/// The entries of a tenant whose records span groups are balanced like any other keys.
+/// Splits and moves the ranges of one per-tenant index until each <see cref="IndexPiece"/> is in the group of its
+/// records. The entries of a tenant whose records span groups are balanced like any other keys.
 /// </summary>
 internal sealed class TenantIndexMoves
 {

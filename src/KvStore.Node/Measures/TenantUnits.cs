@@ -6,8 +6,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// Keeps the split points of a range out of the tenants of per-tenant indexes, whose writes would otherwise cross groups.
-/// Each sampled key is cut off after its tenant, so that the estimator sees a tenant as one key. A tenant that
+/// Keeps the split points of a range out of the tenants of per-tenant indexes, whose writes would otherwise cross
+/// groups. Each sampled key is cut off after its tenant, so that the estimator sees a tenant as one key. A tenant that
 /// dominates the range keeps its keys, because only a split within it can divide that range.
 /// </summary>
 internal sealed class TenantUnits(ClusterMap map, KeyspaceId keyspace)

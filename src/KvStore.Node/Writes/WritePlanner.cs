@@ -65,7 +65,9 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
 
     private bool IsRemote(IndexSchema index) => !machine.Owned.HasWhole(index.Id);
 
-    /// <summary>Whether a condition on a per-tenant index names no tenant, so that its entries may be anywhere.</summary>
+    /// <summary>
+    /// Whether a condition on a per-tenant index names no tenant, so that its entries may be anywhere.
+    /// </summary>
     private static bool ChecksSeveralTenants(Transaction transaction, IndexSchema index) =>
         transaction.Compares.Any(compare => compare.HasIndexUnchanged && index.Records.Contains(compare.Key.Span)
             && index.Tenants?.TenantEndOf(compare.Key.Span) == 0);

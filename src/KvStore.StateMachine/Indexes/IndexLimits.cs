@@ -13,8 +13,8 @@ internal static class IndexLimits
     public const int SegmentsMax = 8, SubprefixBytesMax = 256;
 
     /// <summary>
-    /// Per-tenant indexes are not cut into pieces beyond this number of ranges in the cluster, which leaves room for new
-    /// keyspaces and hot spots.
+    /// Per-tenant indexes are not cut into pieces beyond this number of ranges in the cluster, which leaves room for
+    /// new keyspaces and hot spots.
     /// </summary>
     public const int RangesForPiecesMax = 960;
 

@@ -28,7 +28,9 @@ internal sealed class IndexSchema(KeyspaceId id, IndexDefinition definition)
     /// <summary>Whether new values are refused until an operator acts, and not only until a build ends.</summary>
     public bool HasFailed { get; init; }
 
-    /// <summary>The interval of the records. In a per-tenant index, it also contains keys that are not records.</summary>
+    /// <summary>
+    /// The interval of the records. In a per-tenant index, it also contains keys that are not records.
+    /// </summary>
     public KeyBounds Records { get; } = KeyBounds.Prefix(definition.Prefix.Span);
 
     /// <summary>The tenants of a per-tenant index, or null for a global index.</summary>

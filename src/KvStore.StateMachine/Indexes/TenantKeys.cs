@@ -5,9 +5,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Indexes;
 
 /// <summary>
-/// Relates the keys of a per-tenant index's records to the keys of their entries (docs/internals/formats/indexes.md). Both
-/// contain the tenant with its last slash, so no tenant is a prefix of another, and both sort by tenant in the same
-/// order. Apply uses the results, so they must never change. Immutable.
+/// Relates the keys of a per-tenant index's records to the keys of their entries (docs/internals/formats/indexes.md).
+/// Both contain the tenant with its last slash, so no tenant is a prefix of another, and both sort by tenant in the
+/// same order. Apply uses the results, so they must never change. Immutable.
 /// </summary>
 /// <param name="definition">A definition whose first field is a tenant.</param>
 internal sealed class TenantKeys(IndexDefinition definition)

@@ -86,14 +86,16 @@ internal static class IndexCatalogChanges
         return full is null ? null : new(RefusalCode.TooManyIndexesOnPrefix, full.Span, IndexLimits.PerPrefixMax);
     }
 
-    /// <summary>Per-tenant indexes with the same tenants share no record if their subprefixes exclude each other.</summary>
+    /// <summary>
+    /// Per-tenant indexes with the same tenants share no record if their subprefixes exclude each other.
+    /// </summary>
     private static int MostOnOneKey(IEnumerable<IndexDefinition> indexes) => indexes
         .GroupBy(index => (index.Prefix, index.Fields[0].Segments), index => index.Fields[0].Subprefix)
         .Sum(kinds => kinds.Max(longer => kinds.Count(kind => longer.StartsWith(kind, StringComparison.Ordinal))));
 
     /// <summary>
-    /// Adds the index's keyspace. A per-tenant index gets a range for each of its pieces if the cluster has room for them.
-    /// Any other index gets one range, in the group where its records begin.
+    /// Adds the index's keyspace. A per-tenant index gets a range for each of its pieces if the cluster has room for
+    /// them. Any other index gets one range, in the group where its records begin.
     /// </summary>
     private static MapChange Add(ClusterMap map, KeyspaceDescriptor owner, IndexRecord record)
     {
