@@ -12,20 +12,15 @@ internal sealed partial class LinuxNodePlatform : INodePlatform
 {
     /// <summary>Under contention, a thread with this nice value gets a tenth of a normal thread's CPU time.</summary>
     private const int Nicer = 10;
-    private const int OpenFilesLimit = 7, ProcessOrThread = 0, Caller = 0;
+    private const int ProcessOrThread = 0, Caller = 0;
     private const int CallingThread = 1, ReadOnlyCloseOnExec = 0x80000;
 
     /// <summary>The thread's scheduler statistics. Opening the file costs more than reading it.</summary>
     [ThreadStatic] private static SafeFileHandle? _schedulerFile;
 
-    public void RaiseOpenFilesLimit()
-    {
-        if (GetLimit(OpenFilesLimit, out var limit) == 0 && limit.Soft < limit.Hard)
-            _ = SetLimit(OpenFilesLimit, limit with { Soft = limit.Hard });
-    }
+    public void RaiseOpenFilesLimit() => OpenFilesLimit.Raise(ulong.MaxValue);
 
-    public long OpenFilesMax() =>
-        GetLimit(OpenFilesLimit, out var limit) == 0 ? (long)Math.Min(limit.Soft, int.MaxValue) : int.MaxValue;
+    public long OpenFilesMax() => OpenFilesLimit.Read(int.MaxValue);
 
     public long CountOpenFiles() =>
         Directory.Exists("/proc/self/fd") ? Directory.EnumerateFileSystemEntries("/proc/self/fd").Count() : 0;
@@ -76,14 +71,4 @@ internal sealed partial class LinuxNodePlatform : INodePlatform
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     private static partial int SetPriority(int which, int who, int priority);
-
-    [LibraryImport("libc", EntryPoint = "getrlimit", SetLastError = true)]
-    private static partial int GetLimit(int resource, out Limit limit);
-
-    [LibraryImport("libc", EntryPoint = "setrlimit", SetLastError = true)]
-    private static partial int SetLimit(int resource, in Limit limit);
-
-    /// <summary>struct rlimit of 64-bit Linux.</summary>
-    [StructLayout(LayoutKind.Sequential)]
-    private record struct Limit(ulong Soft, ulong Hard);
 }

@@ -3,18 +3,18 @@ using KvStore.Server.Telemetry.Stalls;
 
 namespace KvStore.Server.Platform;
 
-/// <summary>The implementation for Windows and macOS, which uses only .NET's APIs.</summary>
+/// <summary>The implementation for Windows and macOS.</summary>
 internal sealed class PortableNodePlatform : INodePlatform
 {
-    /// <summary>OPEN_MAX of macOS.</summary>
+    /// <summary>OPEN_MAX of macOS, which may refuse a higher limit even if it reports no hard limit.</summary>
     private const int UnixOpenFilesMax = 10_240;
 
     public void RaiseOpenFilesLimit()
     {
-        // The runtime has already raised the limit, on macOS from 256 to OPEN_MAX.
+        if (!OperatingSystem.IsWindows()) OpenFilesLimit.Raise(UnixOpenFilesMax);
     }
 
-    public long OpenFilesMax() => OperatingSystem.IsWindows() ? int.MaxValue : UnixOpenFilesMax;
+    public long OpenFilesMax() => OperatingSystem.IsWindows() ? int.MaxValue : OpenFilesLimit.Read(UnixOpenFilesMax);
 
     public long CountOpenFiles()
     {

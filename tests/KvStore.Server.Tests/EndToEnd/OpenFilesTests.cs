@@ -12,6 +12,25 @@ public sealed class OpenFilesTests
     private const string Cause = "node 1 has reached its limit of 226 connections";
 
     [LinuxFact("its limit on open files")]
+    public async Task A_node_in_the_portable_mode_respects_the_limit()
+    {
+        var home = Directory.CreateTempSubdirectory("kvstore-files-").FullName;
+        using var ports = PortBlock.Claim(3);
+        try
+        {
+            await using var node = StartLimited(home, ports, "portable");
+            await node.SaysAsync("serves clients on");
+            using var http = new HttpClient();
+            Assert.Matches($"process_max_fds.* {FilesMax}\n",
+                await http.GetStringAsync(new Uri($"http://127.0.0.1:{ports[2]}/metrics")));
+        }
+        finally
+        {
+            Directory.Delete(home, recursive: true);
+        }
+    }
+
+    [LinuxFact("its limit on open files")]
     public async Task Connections_never_take_the_files_that_the_log_needs()
     {
         var home = Directory.CreateTempSubdirectory("kvstore-files-").FullName;
@@ -19,12 +38,7 @@ public sealed class OpenFilesTests
         var clients = new List<Socket>();
         try
         {
-            string[] limited = ["sh", "-c", $"ulimit -n {FilesMax}; exec \"$@\"", "sh"];
-            await using var node = new ServerProgram(
-                [$"--DataDirectory={home}/data", $"--ClientAddress=127.0.0.1:{ports[0]}",
-                    $"--PeerAddress=127.0.0.1:{ports[1]}", $"--HttpAddress=127.0.0.1:{ports[2]}",
-                    "--WalSegmentMebibytes=1", "--DiskReserveMebibytes=1"],
-                wrapper: limited);
+            await using var node = StartLimited(home, ports, platform: "");
             await node.SaysAsync("serves clients on");
             await using var client = await SingleNode.ConnectAsync([$"http://127.0.0.1:{ports[0]}"]);
             await client.PutAsync("a", "1");
@@ -80,4 +94,11 @@ public sealed class OpenFilesTests
             Directory.Delete(home, recursive: true);
         }
     }
+
+    private static ServerProgram StartLimited(string home, PortBlock ports, string platform) => new(
+        [$"--DataDirectory={home}/data", $"--ClientAddress=127.0.0.1:{ports[0]}",
+            $"--PeerAddress=127.0.0.1:{ports[1]}", $"--HttpAddress=127.0.0.1:{ports[2]}",
+            "--WalSegmentMebibytes=1", "--DiskReserveMebibytes=1"],
+        new Dictionary<string, string> { ["KVSTORE_PLATFORM"] = platform },
+        wrapper: ["sh", "-c", $"ulimit -n {FilesMax}; exec \"$@\"", "sh"]);
 }
