@@ -13,7 +13,8 @@ public static class KvStoreNodeExtensions
     /// Adds a node that starts and stops with the application and listens on its own ports. The settings come from
     /// <paramref name="options"/>, or else from the configuration section <c>KvStore</c>. Without settings, the node
     /// forms a single-node cluster, stores its data in <c>./kvstore-data</c> and serves clients on 127.0.0.1:7101. If
-    /// the node fails, the application stops with exit code 1.
+    /// the node fails, the application stops with exit code 1. A single node accepts clients as soon as the host has
+    /// started. In a cluster, wait for <see cref="KvStoreServer.WaitUntilReadyAsync"/>.
     /// </summary>
     /// <exception cref="ConfigurationException">A setting is unknown or invalid.</exception>
     public static IHostApplicationBuilder AddKvStoreNode(this IHostApplicationBuilder builder,
@@ -49,6 +50,7 @@ public static class KvStoreNodeExtensions
         {
             await server.StartAsync(cancellationToken).ConfigureAwait(false);
             _ = StopWhenFailed();
+            await server.WaitForOwnMapAsync(cancellationToken).ConfigureAwait(false);
         }
 
         public Task StopAsync(CancellationToken cancellationToken) => server.StopAsync(cancellationToken);

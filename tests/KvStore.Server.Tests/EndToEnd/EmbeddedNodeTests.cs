@@ -99,6 +99,22 @@ public sealed class EmbeddedNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_single_node_has_bootstrapped_when_the_host_has_started()
+    {
+        await _host.StartAsync();
+        Assert.NotNull(Node.Node!.Map);
+    }
+
+    [Fact]
+    public async Task WaitUntilReadyAsync_fails_if_the_node_has_stopped()
+    {
+        await StartedAsync();
+        await _host.StopAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => Node.WaitUntilReadyAsync().WaitAsync(Patiently.Limit));
+    }
+
+    [Fact]
     public async Task Its_health_is_among_the_applications_checks()
     {
         var health = _host.Services.GetRequiredService<HealthCheckService>();
@@ -133,7 +149,7 @@ public sealed class EmbeddedNodeTests : IAsyncLifetime
     private async Task StartedAsync()
     {
         await _host.StartAsync();
-        await Patiently.UntilAsync(() => Node.NotReadyReason is null, "the node is ready");
+        await Node.WaitUntilReadyAsync().WaitAsync(Patiently.Limit);
     }
 
     private sealed class RecordedLog : ILoggerProvider

@@ -75,7 +75,7 @@ for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
     case $page:$code in
       docs/guide/recipes.md:*) ;; # RecipePageTests runs these.
       docs/start/client.md:*WatchAsync*) first=$call ;;
-      *WatchAsync*|*"Run()"*) ;;
+      *WatchAsync*|*"Run()"*|*WaitForShutdownAsync*) ;;
       *Password*) as_user+=$call ;;
       *) calls+=$call ;;
     esac
