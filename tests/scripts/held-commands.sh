@@ -147,6 +147,37 @@ JOB
   exec 5>&-
   kvctl lock job --wait 45s -- true || fail "the lock of a stopped job whose terminal has gone is held on"
   nobody_left "a stopped job whose terminal has gone"
+
+  # A pager reads the terminal while the command runs. That stops neither of them, and Ctrl-Z stops both with kvctl.
+  cat >"$directory/paged" <<'JOB'
+printf '%s\n' $$ $PPID >"$directory/pids"
+echo started
+read -r word <"$directory/gate"
+JOB
+  cat >"$directory/pager" <<'JOB'
+read -r line
+read -r key </dev/tty
+echo "$line $key" >"$directory/said"
+JOB
+  mkfifo "$directory/gate"
+  eventually() { timeout 50 sh -c "until $2; do sleep 0.05; done" || fail "KVSTORE_PLATFORM=$platform: $1"; }
+  for platform in "" portable; do
+    : >"$directory/said"
+    script -qec "bash --norc -i" /dev/null <"$directory/keys" >"$directory/out" 2>"$directory/err" & pid=$!
+    exec 5>"$directory/keys"
+    printf "set -o pipefail; KVSTORE_PLATFORM=%s '%s' lock job --ttl 90s -- sh '%s' | { sh '%s'; cat; }\nq\n" \
+      "$platform" "$kvctl" "$directory/paged" "$directory/pager" >&5
+    eventually "the pager cannot read" "grep -q 'started q' '$directory/said'"
+    printf '\032' >&5
+    while read -r process; do
+      eventually "Ctrl-Z does not stop process $process" "grep -q '^State:.T' /proc/$process/status"
+    done <"$directory/pids"
+    printf 'fg; echo "exit $?" >"%s"; exit\n' "$directory/said" >&5
+    eventually "the command does not resume" "echo go >'$directory/gate'"
+    wait $pid
+    exec 5>&-
+    same "$(cat "$directory/said")" "exit 0" "a resumed pipeline"
+  done
 else
   echo "skipped the terminal: there is no script command"
 fi

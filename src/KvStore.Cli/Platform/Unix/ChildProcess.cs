@@ -23,7 +23,7 @@ internal sealed class ChildProcess
     /// Upper bounds for the sizes of libc's posix_spawnattr_t, posix_spawn_file_actions_t and sigset_t.
     /// </summary>
     public const int AttributesBytes = 1024, ActionsBytes = 256, SignalsBytes = 256;
-    private const int BrokenPipe = 13, BackgroundWrite = 22;
+    private const int BrokenPipe = 13;
 
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -56,9 +56,10 @@ internal sealed class ChildProcess
         {
             for (var i = 0; i < command.Count; i++) words[i] = Copy(Terminated(command[i]));
             _ = LibcProcess.NewAttributes(attributes);
-            // Restore the defaults for SIGPIPE, which .NET ignores, and SIGTTOU, which the terminal hand-over ignores.
+            // Restore the defaults for SIGPIPE, which .NET ignores, and for the signals that Terminal ignores.
             _ = LibcProcess.EmptySignals(signals);
-            foreach (var signal in (int[])[BrokenPipe, BackgroundWrite]) _ = LibcProcess.AddSignal(signals, signal);
+            foreach (var signal in (int[])[BrokenPipe, Terminal.BackgroundRead, Terminal.BackgroundWrite])
+                _ = LibcProcess.AddSignal(signals, signal);
             _ = LibcProcess.SetDefaultSignals(attributes, signals);
             var grouped = group == ProcessGroup.Own ? LibcProcess.SpawnInOwnGroup : (short)0;
             _ = LibcProcess.SetFlags(attributes, (short)(LibcProcess.SpawnWithDefaultSignals | grouped));

@@ -14,7 +14,7 @@ internal static class LibcDescriptors
     /// </summary>
     public const short ReaderGone = 0x8 | 0x10;
     public const short Writable = 0x4;
-    private const int GetFlags = 1, CloseOnExec = 1;
+    private const int GetFlags = 1, CloseOnExec = 1, FromCurrentPosition = 1;
 
     [StructLayout(LayoutKind.Sequential)]
     public struct PollDescriptor
@@ -36,6 +36,16 @@ internal static class LibcDescriptors
     /// </summary>
     public static bool WasGiven(int descriptor) =>
         Control(descriptor, GetFlags) is var flags && flags >= 0 && (flags & CloseOnExec) == 0;
+
+    /// <summary>Returns whether an inherited descriptor is a pipe or a socket, and not a file or a terminal.</summary>
+    public static bool IsPipe(int descriptor) =>
+        WasGiven(descriptor) && IsTerminal(descriptor) == 0 && Seek(descriptor, 0, FromCurrentPosition) < 0;
+
+    [DllImport("libc", EntryPoint = "isatty")]
+    private static extern int IsTerminal(int descriptor);
+
+    [DllImport("libc", EntryPoint = "lseek")]
+    private static extern long Seek(int descriptor, long offset, int origin);
 
     [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static extern int Control(int descriptor, int command);
