@@ -76,7 +76,7 @@ internal static class ErrorMetadata
         throw new InvalidOperationException("The error has a field without a size limit that cannot be omitted.");
     }
 
-    private static int SizeOf(string message, int detailBytes) => ErrorText.SizeOf(message) + (detailBytes + 2) / 3 * 4;
+    public static int SizeOf(string message, int detailBytes) => ErrorText.SizeOf(message) + (detailBytes + 2) / 3 * 4;
 
     private static RpcException Replace(RpcException failure, string message, Error? details)
     {

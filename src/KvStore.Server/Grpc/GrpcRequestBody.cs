@@ -79,7 +79,9 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
             // No handler runs yet, unless the requests arrive as a stream.
             var error = Method is { Type: not MethodType.DuplexStreaming } method
                 ? exchange.Confine(e, method.FullName, mayWrite: false) : null;
-            if ((error ?? (e as NodeException)?.Error) is { } refusal) throw Errors.ToRpc(refusal);
+            if ((error ?? (e as NodeException)?.Error) is { } refusal)
+                throw StandardErrorDetails.AddTo(Errors.ToRpc(refusal), MethodTable.Find(Method?.FullName ?? ""),
+                    exchange.IsForwarded);
             throw;
         }
         return read;

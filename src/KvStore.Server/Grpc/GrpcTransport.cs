@@ -18,9 +18,13 @@ internal sealed class GrpcTransport : IApiTransport
     /// Returns the error for a handler's exception, or null for a cancellation. The gRPC server closes the response at
     /// the deadline while the handler still runs, and would log the resulting exception as an error of the node.
     /// </summary>
-    public static RpcException? ErrorOf(Exception failure, RequestContext context) => ErrorMetadata.Of(
-            failure, context, context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax)
-        ?? (failure is OperationCanceledException ? null : new(new Status(StatusCode.Cancelled, failure.Message)));
+    public static RpcException? ErrorOf(Exception failure, RequestContext context)
+    {
+        var bytesMax = context.IsForwarded ? ErrorMetadata.NodeBytesMax : ErrorMetadata.ClientBytesMax;
+        if (ErrorMetadata.Of(failure, context, bytesMax) is { } error)
+            return StandardErrorDetails.AddTo(error, context.Method, context.IsForwarded);
+        return failure is OperationCanceledException ? null : new(new Status(StatusCode.Cancelled, failure.Message));
+    }
 
     public ServerServiceDefinition Build() => _services.Build();
 

@@ -239,6 +239,16 @@ public sealed class BadInputTests(SingleNode node) : IClassFixture<SingleNode>, 
         var error = Error.Parser.ParseFrom(e.Trailers.GetValueBytes("kvstore-error-bin"));
         Assert.Equal(code, error.Code);
         Assert.Contains(mention, error.Message, StringComparison.OrdinalIgnoreCase);
+        var standard = Google.Rpc.Status.Parser.ParseFrom(e.Trailers.GetValueBytes("grpc-status-details-bin") ?? []);
+        Assert.Equal(((int)status, e.Status.Detail), (standard.Code, standard.Message));
+        var info = Assert.Single(standard.Details).Unpack<Google.Rpc.ErrorInfo>();
+        var codeName = NameOf(Error.CodeFieldNumber, (int)code)["ERROR_CODE_".Length..];
+        var reasonName = NameOf(Error.ReasonFieldNumber, (int)error.Reason)["ERROR_REASON_".Length..];
+        Assert.Equal(("kvstore", reasonName == "OTHER" ? codeName : reasonName, codeName, error.OutcomeUnknown),
+            (info.Domain, info.Reason, info.Metadata["code"], bool.Parse(info.Metadata["outcomeUnknown"])));
         return error;
     }
+
+    private static string NameOf(int field, int value) =>
+        Error.Descriptor.FindFieldByNumber(field).EnumType.FindValueByNumber(value).Name;
 }
