@@ -37,6 +37,12 @@ internal record ApiMethod(string Name, CallEffect Effect, AccessRule Access, Tim
     /// <summary>The paths after <c>/v3/</c> at which the JSON gateway serves an etcd method.</summary>
     public string[] Paths { get; init; } = [];
 
+    /// <summary>Returns the effect of a request that has an id, and null for one that has none.</summary>
+    public Func<object, CallEffect?>? EffectOfId { get; init; }
+
+    /// <summary>Returns the lock that a request names. <see cref="ServedBy.LockHome"/> requires it.</summary>
+    public Func<object, string>? LockOf { get; init; }
+
     public string FullName => Wire?.FullName ?? Name;
 
     public bool IsRoute => Api is ApiKind.Http or ApiKind.Console;
@@ -57,17 +63,7 @@ internal record ApiMethod(string Name, CallEffect Effect, AccessRule Access, Tim
         new(name, effect, AccessRule.ByNestedCalls, limit, memory, ServedBy.Receiver) { Api = api };
 
     /// <summary>Returns the effect of one call. An id in its request makes a write safe to repeat.</summary>
-    public CallEffect EffectOf(object? request) => request switch
-    {
-        PutRequest { WriteId: not null } or DeleteRequest { WriteId: not null } or LoadRequest { WriteId: not null }
-            or CompareAndSwapRequest { WriteId: not null } or IncrementRequest { WriteId: not null }
-            or TransactionRequest { WriteId: not null } or OpenSessionRequest { WriteId: not null } =>
-            CallEffect.RepeatableWrite,
-        CreateKeyspaceRequest { RequestId: not 0 } or DropKeyspaceRequest { RequestId: not 0 }
-            or SplitRangeRequest { RequestId: not 0 } or MoveRangeRequest { RequestId: not 0 }
-            or MergeRangesRequest { RequestId: not 0 } => CallEffect.Idempotent,
-        _ => Effect,
-    };
+    public CallEffect EffectOf(object? request) => request is null ? Effect : EffectOfId?.Invoke(request) ?? Effect;
 
     /// <summary>Creates the access request for a call. Its keys are added later.</summary>
     public AccessRequest AccessRequestOf(Caller caller) => new(FullName, Access.Scope)

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Accounts;
 using KvStore.Server.Backups;
 using KvStore.Server.Diagnostics;
@@ -19,6 +20,7 @@ using static KvStore.Server.Methods.CallEffect;
 using static KvStore.Server.Methods.MemoryClass;
 using static KvStore.Server.Methods.ServedBy;
 using static KvStore.Server.Methods.TimeLimit;
+using LockOperations = KvStore.Node.Locks.LockOperations;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Methods;
@@ -37,12 +39,18 @@ internal static class NativeMethodTable
         },
         [
             new(s => s.Kv.Get, Reads, OnKeys, Short, KeyData, Routed) { InFrames = true },
-            new(s => s.Kv.Put, Writes, OnKeys, Short, KeyData, Routed) { InFrames = true, Bulk = BulkLoad.IfMarked },
-            new(s => s.Kv.Delete, Writes, OnKeys, Short, KeyData, Routed) { InFrames = true },
-            new(s => s.Kv.CompareAndSwap, Writes, OnKeys, Short, KeyResults, Routed) { InFrames = true },
-            new(s => s.Kv.Increment, Writes, OnKeys, Short, KeyData, Routed) { InFrames = true },
-            new(s => s.Kv.Load, Writes, OnKeys, Short, KeyData, Routed) { Bulk = BulkLoad.IfMarked },
-            new(s => s.Kv.Transaction, Writes, OnKeys, Short, KeyResults, Routed) { InFrames = true },
+            new(s => s.Kv.Put, Writes, OnKeys, Short, KeyData, Routed)
+                { InFrames = true, Bulk = BulkLoad.IfMarked, EffectOfId = Id<V1.PutRequest>(r => r.WriteId) },
+            new(s => s.Kv.Delete, Writes, OnKeys, Short, KeyData, Routed)
+                { InFrames = true, EffectOfId = Id<V1.DeleteRequest>(r => r.WriteId) },
+            new(s => s.Kv.CompareAndSwap, Writes, OnKeys, Short, KeyResults, Routed)
+                { InFrames = true, EffectOfId = Id<V1.CompareAndSwapRequest>(r => r.WriteId) },
+            new(s => s.Kv.Increment, Writes, OnKeys, Short, KeyData, Routed)
+                { InFrames = true, EffectOfId = Id<V1.IncrementRequest>(r => r.WriteId) },
+            new(s => s.Kv.Load, Writes, OnKeys, Short, KeyData, Routed)
+                { Bulk = BulkLoad.IfMarked, EffectOfId = Id<V1.LoadRequest>(r => r.WriteId) },
+            new(s => s.Kv.Transaction, Writes, OnKeys, Short, KeyResults, Routed)
+                { InFrames = true, EffectOfId = Id<V1.TransactionRequest>(r => r.WriteId) },
             new(s => s.Kv.Snapshot, Reads, OnRevisions, Short, KeyData, Receiver),
             new(s => s.Kv.HoldSnapshot, Idempotent, OnRevisions, Short, KeyData, Receiver),
             new(s => s.Kv.ReserveKeys, Writes, OnKeys, Short, KeyData, Receiver),
@@ -50,7 +58,8 @@ internal static class NativeMethodTable
             new(s => s.Kv.Scan, Reads, OnKeys, Short, KeyData, Routed),
             new(s => s.Kv.Compact, Writes, OnKeys, Short, KeyData, Receiver),
             new(s => s.Kv.DescribeHistory, Reads, OnRevisions, Short, KeyData, Routed) { InFrames = true },
-            new(s => s.Kv.OpenSession, Idempotent, OnKeys, Short, KeyData, Routed) { InFrames = true },
+            new(s => s.Kv.OpenSession, Idempotent, OnKeys, Short, KeyData, Routed)
+                { InFrames = true, EffectOfId = Id<V1.OpenSessionRequest>(r => r.WriteId) },
             // Each batch is authorized separately.
             new(s => s.Raw.Session, Writes, AnyUser, Unlimited, KeyData, Receiver),
         ]);
@@ -65,21 +74,25 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<LockService> Lock = new(ApiKind.Native,
         binder => V1.Locking.Lock.BindService(binder, null),
         [
-            new(s => s.Acquire, Writes, OnKeys, Short, LockWait, LockHome),
+            new(s => s.Acquire, Writes, OnKeys, Short, LockWait, LockHome)
+                { LockOf = r => ((AcquireLockRequest)r).Name },
             new(s => s.Release, Writes, Unthrottled, Short, Control, Receiver),
             new(s => s.Withdraw, Writes, Unthrottled, Short, Control, Receiver),
-            new(s => s.Describe, Reads, OnKeys, Short, Control, LockHome),
-            new(s => s.List, Reads, OnKeys, Short, Listing, LockHome),
+            new(s => s.Describe, Reads, OnKeys, Short, Control, LockHome)
+                { LockOf = r => ((DescribeLockRequest)r).Name },
+            new(s => s.List, Reads, OnKeys, Short, Listing, LockHome) { LockOf = _ => LockOperations.AnyName },
         ]);
 
     public static readonly ServiceMethods<ElectionService> Election = new(ApiKind.Native,
         binder => V1.Locking.Election.BindService(binder, null),
         [
-            new(s => s.Campaign, Writes, OnKeys, Short, LockWait, LockHome),
+            new(s => s.Campaign, Writes, OnKeys, Short, LockWait, LockHome)
+                { LockOf = r => ((AcquireLockRequest)r).Name },
             new(s => s.Proclaim, Writes, OnKeys, Short, Control, Receiver),
             new(s => s.Resign, Writes, Unthrottled, Short, Control, Receiver),
-            new(s => s.Leader, Reads, OnKeys, Short, Control, LockHome),
-            new(s => s.Observe, Reads, OnKeys, Unlimited, Control, LockHome),
+            new(s => s.Leader, Reads, OnKeys, Short, Control, LockHome) { LockOf = r => ((LeaderRequest)r).Name },
+            new(s => s.Observe, Reads, OnKeys, Unlimited, Control, LockHome)
+                { LockOf = r => ((LeaderRequest)r).Name },
         ]);
 
     public static readonly ServiceMethods<LeaseService> Lease = new(ApiKind.Native,
@@ -142,9 +155,12 @@ internal static class NativeMethodTable
         binder => V1.Ranges.BindService(binder, null),
         [
             new(s => s.List, Reads, AnyAdmin, Long, Listing, Receiver),
-            new(s => s.Split, Writes, ClusterAdmin, Long, Control, Routed),
-            new(s => s.Move, Writes, ClusterAdmin, Long, Control, Routed),
-            new(s => s.Merge, Writes, ClusterAdmin, Long, Control, Routed),
+            new(s => s.Split, Writes, ClusterAdmin, Long, Control, Routed)
+                { EffectOfId = Id<V1.SplitRangeRequest>(r => r.RequestId) },
+            new(s => s.Move, Writes, ClusterAdmin, Long, Control, Routed)
+                { EffectOfId = Id<V1.MoveRangeRequest>(r => r.RequestId) },
+            new(s => s.Merge, Writes, ClusterAdmin, Long, Control, Routed)
+                { EffectOfId = Id<V1.MergeRangesRequest>(r => r.RequestId) },
             new(s => s.Spread, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
             new(s => s.GetBalance, Reads, AnyAdmin, Long, Control, MetaLeader),
             new(s => s.SetBalancing, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
@@ -153,12 +169,14 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<KeyspacesService> Keyspaces = new(ApiKind.Native,
         binder => V1.Keyspaces.BindService(binder, null),
         [
-            new(s => s.Create, Writes, ClusterAdmin, Long, Control, MetaLeader),
+            new(s => s.Create, Writes, ClusterAdmin, Long, Control, MetaLeader)
+                { EffectOfId = Id<V1.CreateKeyspaceRequest>(r => r.RequestId) },
             new(s => s.List, Reads, AnyAdmin, Long, Listing, Receiver),
             new(s => s.Describe, Reads, AnyUser, Long, Control, Receiver),
             new(s => s.SetQuota, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
             new(s => s.Place, Idempotent, ClusterAdmin, Long, Control, MetaLeader),
-            new(s => s.Drop, Writes, ClusterAdmin, Long, Control, MetaLeader),
+            new(s => s.Drop, Writes, ClusterAdmin, Long, Control, MetaLeader)
+                { EffectOfId = Id<V1.DropKeyspaceRequest>(r => r.RequestId) },
         ]);
 
     public static readonly ServiceMethods<IndexesService> Indexes = new(ApiKind.Native,
@@ -252,4 +270,10 @@ internal static class NativeMethodTable
         .. Cluster.All, .. Members.All, .. Ranges.All, .. Keyspaces.All, .. Indexes.All, .. Migration.All,
         .. Recovery.All, .. Users.All, .. Monitoring.All, .. Diagnostics.All, .. Reflection.All, .. AlphaReflection.All,
     ];
+
+    private static Func<object, CallEffect?> Id<TRequest>(Func<TRequest, V1.WriteId?> writeId) =>
+        request => writeId((TRequest)request) is null ? null : RepeatableWrite;
+
+    private static Func<object, CallEffect?> Id<TRequest>(Func<TRequest, ulong> requestId) =>
+        request => requestId((TRequest)request) == 0 ? null : Idempotent;
 }

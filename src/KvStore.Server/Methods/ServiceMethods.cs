@@ -15,6 +15,8 @@ internal sealed class ServiceMethods<TService> : ServiceBinderBase
         describe(this);
         if (_wires.Keys.Except(declared.Select(method => method.Name)).FirstOrDefault() is { } missing)
             throw new InvalidOperationException($"The method table lacks {_wires[missing].FullName}.");
+        if (Array.Find(declared, method => method is { ServedBy: ServedBy.LockHome, LockOf: null }) is { } unnamed)
+            throw new InvalidOperationException($"The method table does not say which lock {unnamed.Name} names.");
         Describe = describe;
         All =
         [

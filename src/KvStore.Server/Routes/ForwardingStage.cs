@@ -1,9 +1,7 @@
 using System.Globalization;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Locks;
 using KvStore.Protocol;
-using KvStore.Protocol.V1.Locking;
 using KvStore.Raft;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -68,13 +66,7 @@ internal sealed class ForwardingStage(KvNode node, Router router, EtcdRelay etcd
         where TRequest : class
         where TResponse : class
     {
-        var name = call.Request switch
-        {
-            AcquireLockRequest claim => claim.Name,
-            DescribeLockRequest describe => describe.Name,
-            LeaderRequest election => election.Name,
-            _ => LockOperations.AnyName,
-        };
+        var name = method.LockOf!(call.Request!);
         var home = node.Locks.HomeOf(name);
         if (method.IsStream)
             return call.Context.IsForwarded || home is not { } group || node.Follows(group)
