@@ -11,11 +11,6 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal sealed class EarlyAuthenticator(AccessGate gate, CallerAuthenticator callers, EtcdCallers etcdCallers)
 {
-    /// <summary>
-    /// The size limit for requests that need no sign-in. The largest such request holds a name and a password.
-    /// </summary>
-    public const int OpenRequestBytesMax = 64 << 10;
-
     /// <exception cref="NodeException">The caller is not authenticated as a user.</exception>
     public async ValueTask RequireUserAsync(RequestContext call)
     {

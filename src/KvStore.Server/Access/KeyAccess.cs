@@ -6,4 +6,7 @@ namespace KvStore.Server.Access;
 /// Access to a single key if End is null, and otherwise to [Key, End). An empty End means the end of the keyspace.
 /// </summary>
 internal readonly record struct KeyAccess(string Operation, KeyPermissions Rights, string Keyspace,
-    ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? End = null);
+    ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? End = null)
+{
+    public const string LockOperation = "lock";
+}

@@ -14,7 +14,6 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
 {
-    public const string LockOperation = "lock";
     private const string LockKeyspace = "system";
 
     public void Get(ReadOnlyMemory<byte> key) => Add("get", KeyPermissions.Read, key);
@@ -120,7 +119,7 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     /// users of the lock: the next grant must wait for the Raft group that received the write.
     /// </summary>
     public static void Lock(AccessRequest access, KeyPermissions rights, string name) =>
-        access.Keys.Add(new KeyAccess(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
+        access.Keys.Add(new KeyAccess(KeyAccess.LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
 
     /// <summary>Adds access to all keys that begin with a prefix, such as the records of an index.</summary>
     public void Prefix(string operation, KeyPermissions rights, ByteString prefix) =>

@@ -22,7 +22,7 @@ internal sealed class LeaseAccess(LeaseReads leases, GroupExistenceCheck groups,
     /// <summary>The maximum number of cached lease owners, about 10 MiB. The cache is cleared at this limit.</summary>
     private const int KnownMax = 200_000;
 
-    private static readonly Routing AtLeader = new(ReplicaRequirement.Leader, Forwarding.Again);
+    private static readonly Routing AtLeader = new(ReplicaRequirement.Leader, ForwardingRule.Again);
 
     /// <summary>
     /// The id of the granting user by lease id. Only ordinary leases are cached. Their ids are never reused, so an

@@ -41,8 +41,8 @@ internal static class PermissionCheck
             KeyPermissions.Write => "write",
             _ => "read and write",
         };
-        var what = key.Operation == KeyAccessBuilder.LockOperation ? "this lock"
-            : access.Keys.Count(other => other.Operation != KeyAccessBuilder.LockOperation) > 1 ? NameOf(key)
+        var what = key.Operation == KeyAccess.LockOperation ? "this lock"
+            : access.Keys.Count(other => other.Operation != KeyAccess.LockOperation) > 1 ? NameOf(key)
             : key.End is null ? "this key" : "all of these keys";
         return $"may not {verb} {what}";
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Node;
+using KvStore.Server.Configuration;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 using static KvStore.Server.Accounts.UserRules;
@@ -24,7 +25,7 @@ internal static class EtcdAuthRules
         foreach (var user in auth.Users)
             if (user.PasswordHash.Length > 0 && !Passwords.UsableBcrypt().IsMatch(user.PasswordHash))
                 throw Invalid($"user {user.Name}: the password hash must be a bcrypt hash with a cost from "
-                    + $"{Passwords.BcryptCostMin} to {Passwords.BcryptCostMax}");
+                    + $"{BcryptCost.Min} to {BcryptCost.Max}");
         foreach (var role in auth.Roles)
             if (role.Permissions.Any(permission => permission.Type > 2))
                 throw Invalid($"role {role.Name}: a permission's type must be read, write or readwrite");

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Konscious.Security.Cryptography;
 using KvStore.Node;
+using KvStore.Server.Configuration;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Accounts;
@@ -16,10 +17,6 @@ namespace KvStore.Server.Accounts;
 internal sealed partial class Passwords(SemaphoreSlim slots)
 {
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
-    /// <summary>
-    /// The allowed range of the bcrypt cost. At the maximum, computing one hash takes about a second.
-    /// </summary>
-    public const int BcryptCostMin = 4, BcryptCostMax = 14;
     /// <summary>
     /// The maximum number of queued bcrypt hashes. It is high because all etcd clients of a restarting fleet sign in at
     /// once, and they do not retry a refused sign-in.
@@ -79,7 +76,7 @@ internal sealed partial class Passwords(SemaphoreSlim slots)
         }
     }
 
-    /// <summary>Matches a bcrypt hash with a cost from <see cref="BcryptCostMin"/> to the maximum.</summary>
+    /// <summary>Matches a bcrypt hash with a cost from <see cref="BcryptCost.Min"/> to the maximum.</summary>
     [GeneratedRegex(@"^\$2[abxy]\$(0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}\z")]
     public static partial Regex UsableBcrypt();
 

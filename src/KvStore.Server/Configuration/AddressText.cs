@@ -7,6 +7,24 @@ namespace KvStore.Server.Configuration;
 /// <summary>Parses addresses in the "host:port" format that settings use.</summary>
 internal static class AddressText
 {
+    /// <summary>Parses a list of endpoints. Returns null if the list is empty or an entry is invalid.</summary>
+    /// <param name="join">The comma-separated endpoints.</param>
+    /// <param name="mode">An endpoint without a scheme uses HTTPS if this mode requires TLS.</param>
+    public static IReadOnlyList<string>? UrlsOf(string join, TlsMode mode)
+    {
+        var urls = new List<string>();
+        foreach (var text in join.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            var scheme = mode == TlsMode.Required ? "https" : "http";
+            var url = text.Contains("://", StringComparison.Ordinal) ? text : $"{scheme}://{text}";
+            if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
+                || uri.PathAndQuery != "/")
+                return null;
+            urls.Add(url);
+        }
+        return urls.Count > 0 ? urls : null;
+    }
+
     /// <summary>Returns the host part of the address.</summary>
     public static string HostOf(string address) => address[..address.LastIndexOf(':')];
 

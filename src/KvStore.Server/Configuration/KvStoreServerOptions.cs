@@ -43,8 +43,8 @@ public sealed record KvStoreServerOptions
     public bool EtcdPasswordsWithoutTls { get; init; }
 
     /// <summary>The bcrypt cost of new passwords of the users of etcd keyspaces.</summary>
-    [Setting("The bcrypt cost of new passwords of the users of etcd keyspaces.", Min = Accounts.Passwords.BcryptCostMin,
-        Max = Accounts.Passwords.BcryptCostMax)]
+    [Setting("The bcrypt cost of new passwords of the users of etcd keyspaces.", Min = BcryptCost.Min,
+        Max = BcryptCost.Max)]
     public int EtcdBcryptCost { get; init; } = 10;
 
     /// <summary>The address at which other nodes reach this node.</summary>

@@ -1,6 +1,5 @@
 using System.Net;
 using KvStore.Node;
-using KvStore.Server.Membership;
 using KvStore.Server.RateLimits;
 using KvStore.StateMachine.Placement;
 
@@ -39,7 +38,7 @@ public static class KvStoreServerOptionsReader
         if (options.Join.Length > 0)
         {
             if (!IsInitialMember(options)) options = options with { Founders = [] };
-            if (ClusterJoiner.AddressesOf(options.Join, options.Tls) is null)
+            if (AddressText.UrlsOf(options.Join, options.Tls) is null)
                 throw reader.Bad(nameof(options.Join), "expected http://host:port, such as http://10.0.0.1:7101");
         }
         options = WithAddresses(options, reader);

@@ -25,7 +25,7 @@ internal sealed class GrpcRequestBody(HttpExchange exchange, EarlyAuthenticator 
     : PipeReader, IRequestBodyPipeFeature
 {
     private const int HeaderBytes = 5;
-    private const int SmallBytesMax = EarlyAuthenticator.OpenRequestBytesMax;
+    private const int SmallBytesMax = RequestLimits.OpenRequestBytesMax;
 
     /// <summary>An uncompressed message up to this length cannot have enough objects to be counted.</summary>
     public const int UnexaminedBytesMax = ParsingMemory.StepBytes / ParsedSize.BytesPerWireByteMax;

@@ -1,6 +1,5 @@
 using KvStore.Node;
 using KvStore.Node.Workers;
-using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Methods;
@@ -55,7 +54,7 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
             var route = HttpRoutes.Find(http, target);
             var (method, serve) = _routes[route];
             (operation, mayWrite) = (method.FullName, method.MayWrite);
-            var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
+            var bodyBytesMax = route.IsPublic ? RequestLimits.OpenRequestBytesMax : BodyBytesMax(options);
             var context = new RequestContext(HttpExchange.Of(http), method);
             using var call = new HttpCall(http, context, target, backend, bodyBytesMax);
             try

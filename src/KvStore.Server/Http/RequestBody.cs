@@ -1,6 +1,6 @@
 using System.Buffers;
-using KvStore.Server.Access;
 using KvStore.Server.Memory;
+using KvStore.Server.Requests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -26,8 +26,8 @@ internal static class RequestBody
             // A body of unknown length is counted as a small request for as long as it may be one.
             if (length is null && body.WrittenCount > reserved)
             {
-                reserved = body.WrittenCount > EarlyAuthenticator.OpenRequestBytesMax
-                    ? bytesMax : EarlyAuthenticator.OpenRequestBytesMax;
+                reserved = body.WrittenCount > RequestLimits.OpenRequestBytesMax
+                    ? bytesMax : RequestLimits.OpenRequestBytesMax;
                 memory = await ReserveAsync(http, reserved).ConfigureAwait(false);
             }
             var read = await reader.ReadAsync().ConfigureAwait(false);

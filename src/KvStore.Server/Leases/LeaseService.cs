@@ -160,7 +160,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             var part = new LeaseTimeToLiveRequest { Lease = request.Lease, Keys = true, Group = user.Value };
             var there =
                 await AtLeaderAsync(user, part, context, () => TimeToLiveHereAsync(user, part, context),
-                    Forwarding.Again, ifRemoved: new LeaseTimeToLiveResponse()).ConfigureAwait(false);
+                    ForwardingRule.Again, ifRemoved: new LeaseTimeToLiveResponse()).ConfigureAwait(false);
             answer.Keys.AddRange(there.Keys);
         }
 
@@ -180,7 +180,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     /// Runs a read on the group's leader. A forwarded request is forwarded again only if it needs another group.
     /// </summary>
     private async Task<T> AtLeaderAsync<TRequest, T>(GroupId group, TRequest request, RequestContext context,
-        Func<Task<T>> here, Forwarding forwarding = Forwarding.Once, T? ifRemoved = null)
+        Func<Task<T>> here, ForwardingRule forwarding = ForwardingRule.Once, T? ifRemoved = null)
         where TRequest : class
         where T : class
     {

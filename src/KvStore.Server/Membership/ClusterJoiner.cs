@@ -37,24 +37,6 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// <summary>Opens the channel to a URL. A simulation replaces it.</summary>
     public Func<string, ChannelBase> Channels { get; init; } = url => NodeChannel.Open(url, tls: tls?.ClientToAny());
 
-    /// <summary>Parses a list of endpoints. Returns null if the list is empty or an entry is invalid.</summary>
-    /// <param name="join">The comma-separated endpoints.</param>
-    /// <param name="mode">An endpoint without a scheme uses HTTPS if this mode requires TLS.</param>
-    public static IReadOnlyList<string>? AddressesOf(string join, TlsMode mode)
-    {
-        var urls = new List<string>();
-        foreach (var text in join.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-        {
-            var scheme = mode == TlsMode.Required ? "https" : "http";
-            var url = text.Contains("://", StringComparison.Ordinal) ? text : $"{scheme}://{text}";
-            if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
-                || uri.PathAndQuery != "/")
-                return null;
-            urls.Add(url);
-        }
-        return urls.Count > 0 ? urls : null;
-    }
-
     /// <summary>
     /// Obtains a node identity for a new data directory. Returns when the directory is admitted or is awaiting a
     /// replacement, and immediately if it already has an identity or the node is not configured to join.
@@ -154,7 +136,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// </summary>
     private IReadOnlyList<string>? NodesToAsk(string list)
     {
-        var all = AddressesOf(list, options.Tls);
+        var all = AddressText.UrlsOf(list, options.Tls);
         var others = all?.Where(url => !url.EndsWith($"://{options.ClientAddress}", StringComparison.Ordinal)).ToList();
         return others is { Count: > 0 } ? others : all;
     }

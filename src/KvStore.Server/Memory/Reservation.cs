@@ -1,6 +1,6 @@
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Server.Access;
+using KvStore.Server.Requests;
 
 namespace KvStore.Server.Memory;
 
@@ -42,7 +42,7 @@ internal sealed class Reservation(CallMemory call, int copies)
     public MonotonicTime Due => Since + (IsSmallRequest(Bytes) ? SmallRequestPatience
         : Patience + PatiencePerMebibyte * (Bytes >> 20));
 
-    public bool IsSmallRequest(long bytes) => IsRequest && bytes <= EarlyAuthenticator.OpenRequestBytesMax;
+    public bool IsSmallRequest(long bytes) => IsRequest && bytes <= RequestLimits.OpenRequestBytesMax;
 
     /// <summary>Grows the reservation to at least this size, if that is possible without waiting.</summary>
     public bool TryHold(long bytes) => bytes < BytesMin || call.Budget?.TryHold(this, bytes) != false;

@@ -16,6 +16,11 @@ namespace KvStore.Server.Requests;
 /// </summary>
 internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
 {
+    /// <summary>
+    /// The size limit for requests that need no sign-in. The largest such request holds a name and a password.
+    /// </summary>
+    public const int OpenRequestBytesMax = 64 << 10;
+
     private readonly CommandLimits _ordinary = CommandLimits.ForOrdinary(options.ValueBytesMax);
     private readonly CommandLimits _etcd = CommandLimits.ForEtcd(options.ValueBytesMax);
 

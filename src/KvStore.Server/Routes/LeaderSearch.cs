@@ -14,11 +14,11 @@ namespace KvStore.Server.Routes;
 /// takes. After that the caller gets the error, because it may know a better-connected node.
 /// </summary>
 internal sealed class LeaderSearch(KvNode node, ITimeSource time, RequestContext context, PreferredNodes guesses,
-    Forwarding forwarding = Forwarding.Once)
+    ForwardingRule forwarding = ForwardingRule.Once)
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5), PauseMax = TimeSpan.FromMilliseconds(100);
 
-    private readonly bool _staysHere = forwarding == Forwarding.Once && context.IsForwarded;
+    private readonly bool _staysHere = forwarding == ForwardingRule.Once && context.IsForwarded;
     private MonotonicTime _until = EndOfRetries(node, time, context);
     private bool _hasLostAttempt;
     private NodeId _hint;
@@ -127,7 +127,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, RequestContext
 }
 
 /// <summary>How many times a request may be forwarded.</summary>
-internal enum Forwarding
+internal enum ForwardingRule
 {
     Once,
     /// <summary>A forwarded request may be forwarded again, to another group.</summary>

@@ -213,7 +213,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 /// <summary>How a request is routed. By default, it is forwarded once, to the leader.</summary>
 /// <param name="Wanted">The replicas that may serve the request.</param>
 /// <param name="Forwarding">How many times the request may be forwarded.</param>
-internal readonly record struct Routing(ReplicaRequirement Wanted, Forwarding Forwarding = Forwarding.Once)
+internal readonly record struct Routing(ReplicaRequirement Wanted, ForwardingRule Forwarding = ForwardingRule.Once)
 {
     /// <summary>The forwarded method, or null for the method that has the call's messages.</summary>
     public ApiMethod? Method { get; init; }

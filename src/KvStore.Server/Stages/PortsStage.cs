@@ -21,6 +21,9 @@ namespace KvStore.Server.Stages;
 /// </summary>
 internal sealed class PortsStage : IAsyncDisposable
 {
+    /// <summary>Users filter their logs by this name, so it does not follow the type's namespace.</summary>
+    private const string TransportCategory = "KvStore.Server.Transport.TcpTransport";
+
     private readonly OpenedResources _opened = new();
     private readonly KvStoreServerOptions _options;
     private readonly BoundPorts _sockets;
@@ -146,7 +149,7 @@ internal sealed class PortsStage : IAsyncDisposable
 
     private TcpTransport BindPeerPort(ILoggerFactory loggers, Func<KvNode?> node)
     {
-        var transport = new TcpTransport(_options.PeerEndPoint, loggers.CreateLogger<TcpTransport>())
+        var transport = new TcpTransport(_options.PeerEndPoint, loggers.CreateLogger(TransportCategory))
         {
             Advice = new WrongPortResponse("between nodes", _options.ClientPort),
             Tls = Tls, Plain = Plain, Source = Relay?.Source,

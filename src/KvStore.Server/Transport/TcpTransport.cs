@@ -19,7 +19,7 @@ namespace KvStore.Server.Transport;
 /// receives on the connections that it has accepted. The first frame in each direction is a <see cref="Hello"/>. A node
 /// of another cluster, or a node whose data directory was wiped, is refused.
 /// </summary>
-internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logger) : ITransport, IDisposable
+internal sealed class TcpTransport(IPEndPoint listen, ILogger logger) : ITransport, IDisposable
 {
     private readonly object _lock = new();
     // Guarded by _lock.

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Server.Accounts;
+using KvStore.Server.Configuration;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 
@@ -50,7 +51,7 @@ public sealed class SecretTests
     public async Task A_crowd_of_etcd_users_waits_and_leaves_room_for_the_users_of_the_cluster()
     {
         using var turns = new SemaphoreSlim(0);
-        var (passwords, hash) = (new Passwords(turns), BCrypt.Net.BCrypt.HashPassword("a", Passwords.BcryptCostMin));
+        var (passwords, hash) = (new Passwords(turns), BCrypt.Net.BCrypt.HashPassword("a", BcryptCost.Min));
         var crowd = Task.WhenAll(Enumerable.Range(0, 2 * Passwords.WaitingMax)
             .Select(_ => passwords.MatchesBcryptAsync("a", hash, default)));
         var administrator = passwords.MatchesAsync("a", null, default);
@@ -96,7 +97,7 @@ public sealed class SecretTests
         Assert.DoesNotContain(true, await CheckAsync(right));
 
         async Task<(PasswordRecord, string)> HashAsync(string text) => (await passwords.HashAsync(text, default),
-            await passwords.HashBcryptAsync(text, Passwords.BcryptCostMin, default));
+            await passwords.HashBcryptAsync(text, BcryptCost.Min, default));
 
         Task<bool[]> CheckAsync(string text) => Task.WhenAll(
             passwords.MatchesAsync(text, argon, default), passwords.MatchesBcryptAsync(text, bcrypt, default));

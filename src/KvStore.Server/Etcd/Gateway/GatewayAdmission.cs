@@ -19,7 +19,7 @@ internal sealed class GatewayAdmission(EarlyAuthenticator authenticator, int req
     /// <exception cref="RpcException">The call requires a user, and the caller is not authenticated as one.</exception>
     public async ValueTask<int> AdmitAsync(RequestContext call)
     {
-        if (call.Method.Access.Scope == Scope.Anybody) return EarlyAuthenticator.OpenRequestBytesMax;
+        if (call.Method.Access.Scope == Scope.Anybody) return RequestLimits.OpenRequestBytesMax;
         await authenticator.RequireUserAsync(call).ConfigureAwait(false);
         return BodyBytesMax;
     }
