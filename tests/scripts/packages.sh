@@ -102,7 +102,7 @@ package() { echo "<PackageReference Include=\"$1\" Version=\"$2\" />"; }
 # service DIRECTORY [REFERENCE]: creates a project that uses the server package, and the SDK that it brings along, beside
 # other gRPC packages.
 service() {
-  project "$1" "${2:-}" "$(package KvStore.Server "$version")" "$(package Grpc.AspNetCore 2.85.0)" "$(package Google.Protobuf 3.36.2)"
+  project "$1" "${2:-}" "$(package KvStore.Server "$version")" "$(package Grpc.AspNetCore 2.85.0)" "$(package Google.Protobuf 3.37.1)"
   service_program >"$1/Program.cs"
 }
 service service

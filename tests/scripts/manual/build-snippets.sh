@@ -23,7 +23,7 @@ cat >snippets.csproj <<END
     <ProjectReference Include="$root/src/KvStore.Server/KvStore.Server.csproj" />
     <ProjectReference Include="$root/src/KvStore.Testing/KvStore.Testing.csproj" />
     <PackageReference Include="Microsoft.AspNetCore.Mvc.Testing" Version="10.0.0" />
-    <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.21.0" />
+    <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.22.0" />
     <PackageReference Include="OpenTelemetry.Exporter.Console" Version="1.21.0" />
   </ItemGroup>
 </Project>
