@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Server;
 using KvStore.Server.Configuration;
 using KvStore.Server.Hosting;
+using KvStore.Server.Logging;
 using KvStore.Server.Memory;
 using KvStore.Shared.Platform;
 using Microsoft.Extensions.Logging;

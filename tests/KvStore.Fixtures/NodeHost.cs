@@ -2,7 +2,7 @@ using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Server;
 using KvStore.Server.Configuration;
-using KvStore.Server.Grpc;
+using KvStore.Server.Requests;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Accounts;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using KvStore.Server.Issuers;
 using KvStore.Server.Requests;
 

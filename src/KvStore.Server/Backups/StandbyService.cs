@@ -2,8 +2,8 @@ using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using Stored = KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Backups;

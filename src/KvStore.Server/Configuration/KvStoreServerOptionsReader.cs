@@ -1,6 +1,5 @@
 using System.Net;
 using KvStore.Node;
-using KvStore.Server.RateLimits;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Configuration;

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
+using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;

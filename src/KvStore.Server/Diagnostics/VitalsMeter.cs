@@ -5,7 +5,7 @@ using KvStore.Node.Transport;
 using KvStore.Protocol.Problems;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 
 namespace KvStore.Server.Diagnostics;
 

@@ -2,9 +2,9 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Keyspaces;
 using KvStore.Raft;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Metrics;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 
 namespace KvStore.Server.Etcd;
 

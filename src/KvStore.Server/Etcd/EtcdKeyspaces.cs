@@ -1,8 +1,8 @@
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Etcd;

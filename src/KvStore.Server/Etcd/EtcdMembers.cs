@@ -1,8 +1,8 @@
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Configuration;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;

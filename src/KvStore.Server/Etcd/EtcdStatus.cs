@@ -2,7 +2,6 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Methods;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 
 namespace KvStore.Server.Etcd;
 

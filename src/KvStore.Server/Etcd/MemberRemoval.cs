@@ -2,9 +2,9 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Node;
 using KvStore.Raft;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd;

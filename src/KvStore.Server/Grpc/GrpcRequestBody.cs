@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Http;
 using KvStore.Server.Memory;
 using KvStore.Server.Methods;

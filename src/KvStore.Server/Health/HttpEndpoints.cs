@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using KvStore.Node;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using KvStore.Server.Http;
 using KvStore.Server.Metrics;
 using KvStore.Server.WebConsole;

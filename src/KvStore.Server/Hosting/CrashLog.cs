@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using KvStore.Server.Memory;
 
 namespace KvStore.Server.Hosting;
 

@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Protocol;
 using KvStore.Raft;
+using KvStore.Server.Connections;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 

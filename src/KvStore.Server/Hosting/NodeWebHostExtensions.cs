@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using KvStore.Server.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

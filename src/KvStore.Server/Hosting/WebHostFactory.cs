@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Server.Configuration;
+using KvStore.Server.Connections;
 using KvStore.Server.Grpc;
 using KvStore.Server.Health;
 using KvStore.Server.Memory;

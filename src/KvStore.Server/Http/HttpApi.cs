@@ -1,7 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Workers;
 using KvStore.Server.Configuration;
-using KvStore.Server.Etcd.Gateway;
+using KvStore.Server.EtcdGateway;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;

@@ -1,7 +1,7 @@
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Pipeline;
-using KvStore.Server.Routes;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http;

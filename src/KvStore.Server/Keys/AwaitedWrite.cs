@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Commands;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 

@@ -2,8 +2,8 @@ using Grpc.Core;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 

@@ -3,8 +3,8 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Keys;

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Ranges;

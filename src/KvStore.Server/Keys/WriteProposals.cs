@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using KvStore.Node;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Hosting.Workers;
+using KvStore.Server.Workers;
 
 namespace KvStore.Server.Keys;
 

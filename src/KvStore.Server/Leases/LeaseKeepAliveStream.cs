@@ -1,9 +1,9 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.StateMachine.Leases;
 
 namespace KvStore.Server.Leases;

@@ -1,6 +1,6 @@
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Server.Routes;
+using KvStore.Server.Forwarding;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 

@@ -4,7 +4,7 @@ using KvStore.Node.Locks;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Raft;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine;

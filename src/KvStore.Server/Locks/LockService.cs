@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Node.Locks;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;

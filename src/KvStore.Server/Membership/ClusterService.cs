@@ -7,11 +7,11 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
+using KvStore.Server.Connections;
 using KvStore.Server.Encryption;
-using KvStore.Server.Hosting;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using MetaVoters = KvStore.StateMachine.Placement.MetaVoters;
 using V1 = KvStore.Protocol.V1;
 

@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
-using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;

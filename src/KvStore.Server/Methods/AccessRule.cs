@@ -1,4 +1,5 @@
 using KvStore.Server.Access;
+using KvStore.Server.Guards;
 
 namespace KvStore.Server.Methods;
 

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Server.Api;
 
 namespace KvStore.Server.Methods;
 

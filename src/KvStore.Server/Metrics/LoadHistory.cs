@@ -2,6 +2,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Metrics;
 

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Server.Grpc;
 using KvStore.Server.Methods;
 using KvStore.Server.Requests;
 

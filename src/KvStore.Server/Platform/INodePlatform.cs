@@ -1,4 +1,4 @@
-using KvStore.Server.Telemetry.Stalls;
+using KvStore.Server.Stalls;
 using KvStore.Shared.Platform;
 
 namespace KvStore.Server.Platform;

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using KvStore.Server.Telemetry.Stalls;
+using KvStore.Server.Stalls;
 using Microsoft.Win32.SafeHandles;
 
 namespace KvStore.Server.Platform;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using KvStore.Server.Telemetry.Stalls;
+using KvStore.Server.Stalls;
 
 namespace KvStore.Server.Platform;
 

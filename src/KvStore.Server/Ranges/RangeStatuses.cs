@@ -3,8 +3,8 @@ using KvStore.Node.Balancing;
 using KvStore.Node.Reports;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 

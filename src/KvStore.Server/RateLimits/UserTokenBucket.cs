@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Server.Configuration;
 
 namespace KvStore.Server.RateLimits;
 

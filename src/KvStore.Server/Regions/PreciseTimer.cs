@@ -1,6 +1,6 @@
 using KvStore.Raft;
-using KvStore.Server.Hosting;
 using KvStore.Server.Platform;
+using KvStore.Server.Time;
 
 namespace KvStore.Server.Regions;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Protocol;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Regions;

@@ -4,8 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Server.Access;
-using KvStore.Server.Grpc;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using KvStore.Server.Memory;
 
 namespace KvStore.Server.Requests;

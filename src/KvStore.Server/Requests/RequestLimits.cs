@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Server.Configuration;
-using KvStore.Server.Routes;
+using KvStore.Server.Forwarding;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
+using KvStore.Server.Batches;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Session;

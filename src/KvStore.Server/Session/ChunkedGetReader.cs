@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Transactions.Turns;
-using KvStore.Server.Keys;
+using KvStore.Server.Batches;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Session;

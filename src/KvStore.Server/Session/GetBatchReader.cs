@@ -1,6 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Transactions.Turns;
-using KvStore.Server.Keys;
+using KvStore.Server.Batches;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
-using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Commands;
 using KvStore.Storage;

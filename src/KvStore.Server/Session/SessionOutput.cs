@@ -4,6 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Memory;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using KvStore.Server.Batches;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;

@@ -1,6 +1,6 @@
 using KvStore.Node;
 using KvStore.Protocol.Wire;
-using KvStore.Server.Keys;
+using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;

@@ -4,7 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Raft;
-using KvStore.Server.Session;
+using KvStore.Server.Batches;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Telemetry;

@@ -1,7 +1,7 @@
 using System.Net;
 using KvStore.Node.Measures;
 using KvStore.Server.Access;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Telemetry;

@@ -1,7 +1,6 @@
 using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
-using KvStore.Server.Metrics;
 
 namespace KvStore.Server.Telemetry;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using KvStore.Protocol.V1;
-using KvStore.Server.Session;
+using KvStore.Server.Batches;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Telemetry;

@@ -2,7 +2,6 @@ using KvStore.Node;
 using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
-using KvStore.Server.Diagnostics.Slow;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Telemetry;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
 using KvStore.Server.Methods;
-using KvStore.Server.Metrics;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 

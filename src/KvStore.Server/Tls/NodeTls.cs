@@ -9,7 +9,7 @@ using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tls;

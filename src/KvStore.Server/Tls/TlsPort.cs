@@ -1,6 +1,6 @@
 using System.Net.Security;
 using KvStore.Protocol.Tls;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Features;

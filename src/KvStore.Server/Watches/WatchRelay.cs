@@ -4,8 +4,8 @@ using KvStore.Node;
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Watches;

@@ -2,9 +2,9 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
-using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 
 namespace KvStore.Server.Watches;
 

@@ -1,7 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
-using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 using WatchEvent = KvStore.Node.Watches.WatchEvent;

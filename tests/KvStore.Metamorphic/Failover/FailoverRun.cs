@@ -2,8 +2,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Metamorphic.Stack;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Simulation.World;
 using V3 = KvStore.Etcd.V3;
 

@@ -1,6 +1,6 @@
 using KvStore.Metamorphic.Stack;
 using KvStore.Raft;
-using KvStore.Server.Routes;
+using KvStore.Server.Forwarding;
 using KvStore.Simulation.World;
 
 namespace KvStore.Metamorphic.Failover;

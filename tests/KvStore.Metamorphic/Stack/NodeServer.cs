@@ -2,15 +2,14 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Server;
-using KvStore.Server.Access;
+using KvStore.Server.Api;
 using KvStore.Server.Configuration;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Methods;
 using KvStore.Server.Metrics;
 using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using Microsoft.Extensions.Logging.Abstractions;
 

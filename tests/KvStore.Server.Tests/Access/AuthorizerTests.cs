@@ -4,6 +4,7 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
 using KvStore.Server.Configuration;
+using KvStore.Server.Guards;
 using KvStore.Server.Issuers;
 using KvStore.Server.Methods;
 using KvStore.StateMachine;

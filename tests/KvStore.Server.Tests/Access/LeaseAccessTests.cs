@@ -2,6 +2,7 @@ using System.Text;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Leases;
 using KvStore.Storage.Engine;

@@ -8,6 +8,7 @@ using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Access;
+using KvStore.Server.Api;
 using KvStore.Server.Methods;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;

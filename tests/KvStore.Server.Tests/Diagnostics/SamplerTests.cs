@@ -5,6 +5,7 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Diagnostics.Top;
 using KvStore.Server.Telemetry;
+using KvStore.Server.Telemetry.Sampling;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using Microsoft.Extensions.Logging.Abstractions;

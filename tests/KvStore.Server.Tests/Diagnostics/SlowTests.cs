@@ -3,7 +3,6 @@ using KvStore.Client.Diagnostics;
 using KvStore.Client.Transactions;
 using KvStore.Node.Measures;
 using KvStore.Raft;
-using KvStore.Server.Diagnostics.Slow;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Server.Tests.Diagnostics.TopTests;

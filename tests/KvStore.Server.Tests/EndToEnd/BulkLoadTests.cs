@@ -1,5 +1,5 @@
 using KvStore.Client;
-using KvStore.Server.Hosting;
+using KvStore.Server.Time;
 
 namespace KvStore.Server.Tests.EndToEnd;
 

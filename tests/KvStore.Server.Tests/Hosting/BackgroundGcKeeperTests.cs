@@ -1,6 +1,6 @@
 using System.Runtime;
 using System.Text.Json.Nodes;
-using KvStore.Server.Hosting;
+using KvStore.Server.Memory;
 
 namespace KvStore.Server.Tests.Hosting;
 

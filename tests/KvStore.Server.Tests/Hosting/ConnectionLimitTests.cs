@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
-using KvStore.Server.Transport;
+using KvStore.Server.Connections;
+using KvStore.Server.Peers;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using KvStore.Server.Connections;
 using KvStore.Server.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;

@@ -1,4 +1,4 @@
-using KvStore.Server.Hosting;
+using KvStore.Server.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tests.Hosting;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Tests.Hosting;

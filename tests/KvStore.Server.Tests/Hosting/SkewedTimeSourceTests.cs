@@ -1,6 +1,6 @@
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
+using KvStore.Server.Time;
 
 namespace KvStore.Server.Tests.Hosting;
 

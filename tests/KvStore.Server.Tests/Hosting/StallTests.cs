@@ -1,8 +1,8 @@
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Server.Hosting.Workers;
-using KvStore.Server.Telemetry.Stalls;
+using KvStore.Server.Stalls;
+using KvStore.Server.Workers;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Tests.Hosting;

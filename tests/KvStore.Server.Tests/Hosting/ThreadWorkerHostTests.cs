@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
-using KvStore.Server.Hosting.Workers;
+using KvStore.Server.Time;
+using KvStore.Server.Workers;
 
 namespace KvStore.Server.Tests.Hosting;
 

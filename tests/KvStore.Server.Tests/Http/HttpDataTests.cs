@@ -1,6 +1,7 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using KvStore.Client;
+using KvStore.Server.Forwarding;
 
 namespace KvStore.Server.Tests.Http;
 
@@ -73,7 +74,7 @@ public sealed class HttpDataTests(HttpCluster cluster) : IClassFixture<HttpClust
         Assert.Equal(global::Grpc.Core.StatusCode.Unavailable, (await FetchAsync()).Status);
 
         Task<Access.AnyCall> FetchAsync() =>
-            Access.AnyCall.MakeAsync(channel, "Kv/Get", null, new() { { Routes.LargeResponses.Header, reply.Ticket } });
+            Access.AnyCall.MakeAsync(channel, "Kv/Get", null, new() { { LargeResponses.Header, reply.Ticket } });
     }
 
     [Fact]

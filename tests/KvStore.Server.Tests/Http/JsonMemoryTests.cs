@@ -2,10 +2,10 @@ using System.Text;
 using KvStore.Etcd.Json;
 using KvStore.Etcd.V3;
 using KvStore.Node;
-using KvStore.Server.Hosting;
 using KvStore.Server.Http;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
+using KvStore.Server.Time;
 
 namespace KvStore.Server.Tests.Http;
 

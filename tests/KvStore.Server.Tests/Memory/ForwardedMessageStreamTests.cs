@@ -3,8 +3,8 @@ using KvStore.Node;
 using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Memory;
-using KvStore.Server.Routes;
 using KvStore.Simulation.World;
 
 namespace KvStore.Server.Tests.Memory;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
-using KvStore.Server.Memory;
+using KvStore.Server.Grpc;
 
 namespace KvStore.Server.Tests.Memory;
 

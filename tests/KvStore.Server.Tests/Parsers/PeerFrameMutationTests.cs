@@ -4,7 +4,7 @@ using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 using KvStore.Tests;
 
 namespace KvStore.Server.Tests.Parsers;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
+using KvStore.Server.Batches;
 using KvStore.Server.Keys;
-using KvStore.Server.Session;
 using KvStore.StateMachine.Commands;
 using KvStore.Tests;
 using V1 = KvStore.Protocol.V1;

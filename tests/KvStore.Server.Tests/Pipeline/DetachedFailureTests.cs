@@ -8,10 +8,10 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Grpc;
 using KvStore.Server.Leases;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Session;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
@@ -75,7 +75,7 @@ public sealed class DetachedFailureTests(ReportingNode node) : IClassFixture<Rep
     {
         var withoutArguments = RefusalEncoding.Encode(new(RefusalCode.UniqueViolation), uint.MaxValue);
         var result = new CommandResult(CommandStatus.FailedPrecondition, default) { Response = withoutArguments };
-        var error = Keys.CommandResponses.ErrorOf(result)!;
+        var error = CommandResponses.ErrorOf(result)!;
         Assert.Equal((NodeErrorCode.FailedPrecondition, false), (error.Code, error.OutcomeUnknown));
     }
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
+using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Tests.Pipeline;

@@ -2,8 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using KvStore.Client.Internal;
 using KvStore.Node;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 
 namespace KvStore.Server.Tests.Pipeline;
 

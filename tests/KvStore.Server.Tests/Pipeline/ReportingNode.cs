@@ -1,8 +1,8 @@
 using KvStore.Node;
 using KvStore.Node.Workers;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Tests.Pipeline;

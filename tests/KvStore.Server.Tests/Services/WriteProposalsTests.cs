@@ -1,8 +1,8 @@
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
 using KvStore.Server.Keys;
 using KvStore.Server.Telemetry;
+using KvStore.Server.Time;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Services;

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
 using KvStore.Server.Tests.Access;
 using KvStore.Server.Tls;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
+using KvStore.Server.Peers;
 using KvStore.Server.Tests.Transport;
 using KvStore.Server.Tls;
-using KvStore.Server.Transport;
 
 namespace KvStore.Server.Tests.Tls;
 

@@ -4,9 +4,10 @@ using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
+using KvStore.Server.Connections;
+using KvStore.Server.Peers;
+using KvStore.Server.Time;
 using KvStore.Server.Tls;
-using KvStore.Server.Transport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

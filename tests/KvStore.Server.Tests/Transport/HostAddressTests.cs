@@ -5,8 +5,8 @@ using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
-using KvStore.Server.Hosting;
-using KvStore.Server.Transport;
+using KvStore.Server.Connections;
+using KvStore.Server.Peers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Transport;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 using KvStore.Tests;
 
 namespace KvStore.Server.Tests.Transport;

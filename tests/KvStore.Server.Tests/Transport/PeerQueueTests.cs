@@ -1,7 +1,7 @@
 using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 
 namespace KvStore.Server.Tests.Transport;
 

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Server.Transport;
+using KvStore.Server.Peers;
 
 namespace KvStore.Server.Tests.Transport;
 

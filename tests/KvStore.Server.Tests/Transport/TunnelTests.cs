@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
+using KvStore.Server.Peers;
 using KvStore.Server.Tls;
-using KvStore.Server.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Transport;

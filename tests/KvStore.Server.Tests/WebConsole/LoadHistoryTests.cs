@@ -1,6 +1,7 @@
 using KvStore.Node.Measures;
-using KvStore.Server.Hosting;
 using KvStore.Server.Metrics;
+using KvStore.Server.Telemetry;
+using KvStore.Server.Time;
 
 namespace KvStore.Server.Tests.WebConsole;
 

@@ -6,8 +6,8 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
+using KvStore.Server.Stalls;
 using KvStore.Server.Telemetry;
-using KvStore.Server.Telemetry.Stalls;
 using KvStore.StateMachine.CrossRange;
 using PartKind = KvStore.StateMachine.Protos.Commands.PartKind;
 

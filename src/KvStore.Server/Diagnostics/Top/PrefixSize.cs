@@ -1,3 +1,5 @@
+using KvStore.Server.Telemetry;
+
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>The estimated number and size of the keys with a prefix.</summary>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Server.Telemetry;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 

@@ -3,9 +3,10 @@ using KvStore.Node;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
+using KvStore.Server.Telemetry.Sampling;
 
 namespace KvStore.Server.Diagnostics.Top;
 

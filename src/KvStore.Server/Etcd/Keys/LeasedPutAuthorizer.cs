@@ -1,7 +1,7 @@
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Node;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Leases;
 using KvStore.Server.Requests;
 

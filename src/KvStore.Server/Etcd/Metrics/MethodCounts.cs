@@ -3,6 +3,7 @@ using Grpc.Core;
 using KvStore.Node.Measures;
 using KvStore.Server.Grpc;
 using KvStore.Server.Methods;
+using KvStore.Server.Pipeline;
 
 namespace KvStore.Server.Etcd.Metrics;
 

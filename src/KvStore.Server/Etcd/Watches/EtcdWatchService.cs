@@ -3,7 +3,7 @@ using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Watches;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Etcd.Watches;

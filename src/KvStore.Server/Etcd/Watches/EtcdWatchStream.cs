@@ -4,7 +4,7 @@ using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Watches;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Etcd.Watches;

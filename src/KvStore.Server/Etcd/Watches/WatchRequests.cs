@@ -5,7 +5,7 @@ using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Watches;
-using KvStore.Server.Access;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 using KvStore.Storage.Engine;
 using static KvStore.Etcd.V3.WatchCreateRequest.Types;

@@ -1,6 +1,7 @@
 using KvStore.Client;
 using KvStore.Client.Transactions;
 using KvStore.Metamorphic.WholeStack.World;
+using KvStore.Server.Forwarding;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
@@ -19,7 +20,7 @@ internal sealed class Bank(StackWorld world) : Workload(world)
 
     /// <summary>Stores a value that makes a response too large for a peer frame.</summary>
     public override Task PrepareAsync(Caller caller) =>
-        caller.Client.PutAsync(LargeKey, new string('x', Server.Routes.Peer.FrameBytesLimit)).AsTask();
+        caller.Client.PutAsync(LargeKey, new string('x', Peer.FrameBytesLimit)).AsTask();
 
     public override async Task StepAsync(Caller caller)
     {

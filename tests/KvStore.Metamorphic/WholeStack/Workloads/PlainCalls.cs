@@ -4,6 +4,7 @@ using KvStore.Client;
 using KvStore.Client.Internal;
 using KvStore.Metamorphic.WholeStack.World;
 using KvStore.Protocol.V1;
+using KvStore.Server.Forwarding;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
@@ -20,7 +21,7 @@ internal sealed class PlainCalls(StackWorld world) : Workload(world)
     public override async Task PrepareAsync(Caller caller)
     {
         foreach (var zone in Zones)
-            await caller.Client.PutAsync($"{zone}/plain/large", new string('x', Server.Routes.Peer.FrameBytesLimit));
+            await caller.Client.PutAsync($"{zone}/plain/large", new string('x', Peer.FrameBytesLimit));
     }
 
     public override async Task StepAsync(Caller caller)

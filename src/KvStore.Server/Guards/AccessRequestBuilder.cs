@@ -1,0 +1,106 @@
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Protocol.V1.Locking;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Forwarding;
+using KvStore.Server.Keys;
+using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Guards;
+
+/// <summary>Fills an access request with the keys or the subject that a decoded gRPC request touches.</summary>
+internal sealed class AccessRequestBuilder(RangeResolver ranges)
+{
+    /// <exception cref="NodeException">The request cannot be executed, regardless of the caller.</exception>
+    public void Fill(AccessRequest access, Caller caller, object request)
+    {
+        if (access.Scope == Scope.Keys) FillKeys(access, caller, request);
+        else access.Subject = AuditSubjects.Of(request);
+        if (request is SetPasswordRequest password) access.Scope = ScopeOf(password, caller);
+    }
+
+    /// <summary>
+    /// Users may change their own password if they signed in with a password. A certificate is not enough, because the
+    /// new password would remain valid after the certificate expires.
+    /// </summary>
+    public static Scope ScopeOf(SetPasswordRequest request, Caller caller) =>
+        request.HasPassword && caller.Kind == CallerKind.Token && request.Name == caller.Name
+            ? Scope.User : Scope.Users;
+
+    private void FillKeys(AccessRequest access, Caller caller, object request)
+    {
+        switch (request)
+        {
+            case GetRequest r: In(r.Keyspace, r.Route).Get(r.Key.Memory); break;
+            case PutRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Put(r.Key.Memory); break;
+            case DeleteRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Delete(r.Key.Memory); break;
+            case IncrementRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Increment(r.Key.Memory); break;
+            case LoadRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Load(r); break;
+            case TransactionRequest r:
+                Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Transaction(r, caller.Kind);
+                break;
+            case CompareAndSwapRequest r:
+                Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
+                break;
+            case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
+            case SnapshotRequest r: KeyAccessBuilder.Snapshot(access, r); break;
+            case HoldSnapshotRequest r: KeyAccessBuilder.Snapshot(access, r.Snapshot ?? new()); break;
+            case ReserveKeysRequest r: In(r.Keyspace, route: null).Reserve(r.Intervals); break;
+            case TakeTurnRequest r: In(r.Keyspace, route: null).TakeTurn(r); break;
+            case CompactRequest r: In(r.Keyspace, route: null).Compact(); break;
+            case CreateIndexRequest r: Index("create-index", KeyPermissions.ReadWrite, r.Definition?.Index); break;
+            case DropIndexRequest r: Index("drop-index", KeyPermissions.ReadWrite, r.Index); break;
+            case VerifyIndexRequest { Repair: true } r: Index("repair-index", KeyPermissions.ReadWrite, r.Index); break;
+            case VerifyIndexRequest r: Index("verify-index", KeyPermissions.Read, r.Index); break;
+            case DescribeIndexRequest r: Index("describe-index", KeyPermissions.Read, r.Index); break;
+            case QueryIndexRequest r: Index("query", KeyPermissions.Read, r.Index); break;
+            case CountIndexRequest r: Index("query", KeyPermissions.Read, r.Index); break;
+            case DescribeHistoryRequest r: access.Keyspace = RangeResolver.OrDefault(r.Keyspace); break;
+            case LeaseGrantRequest { InKeyspace: true } r:
+                access.Keyspace = RangeResolver.OrDefault(r.Keyspace);
+                break;
+            case LeaseTimeToLiveRequest { Keyspace.Length: > 0 } r: access.Keyspace = r.Keyspace; break;
+            case AcquireLockRequest r:
+                KeyAccessBuilder.Lock(access, KeyPermissions.Write, r.Name);
+                Session(r.WriteId);
+                break;
+            case ReleaseLockRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Write, r.Name); break;
+            case WithdrawClaimRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Write, r.Name); break;
+            case ProclaimRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Write, r.Name); break;
+            case DescribeLockRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Read, r.Name); break;
+            case LeaderRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Read, r.Name); break;
+            // No keys are added, because the service itself omits the locks that the caller may not read.
+            case ListLocksRequest: break;
+            case OpenSessionRequest { WriteId: { } id } r:
+                access.Keyspace = RangeResolver.OrDefault(r.Keyspace);
+                Session(id);
+                break;
+            // LeaseAccess checks the ownership of leases, because only a lease's group knows the owner.
+            case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
+                or LeaseListRequest:
+                break;
+            default: access.Scope = Scope.Denied; break;
+        }
+
+        KeyAccessBuilder In(string keyspace, Route? route) => new(access, ranges.KeyspaceOf(keyspace, route));
+
+        KeyAccessBuilder Write(string keyspace, Route? route, WriteId? id, Fence? fence)
+        {
+            Session(id);
+            if (fence is not null) KeyAccessBuilder.Lock(access, KeyPermissions.Write, fence.Lock);
+            return In(keyspace, route);
+        }
+
+        void Index(string operation, KeyPermissions rights, IndexName? index) =>
+            In(index?.Keyspace ?? "", route: null).Prefix(operation, rights, index?.Prefix ?? ByteString.Empty);
+
+        void Session(WriteId? id)
+        {
+            if (id is not null)
+                KeyAccessBuilder.Session(access, new SessionId(new GroupId(id.SessionGroup), id.SessionIndex));
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Methods;
+using KvStore.Server.Pipeline;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Guards;
+
+/// <summary>
+/// Authorizes, throttles and audits every call, and cancels long-running calls whose permission is revoked.
+/// </summary>
+internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers, AccessRequestBuilder requestBuilder,
+    RunningCalls running) : PipelineStage(StageScope.Call)
+{
+    public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
+        CallHandler<TRequest, TResponse> next)
+    {
+        if (method.Access.IsLeftToHandler) return next;
+        return call => !gate.IsOn ? next(call)
+            : method.IsStream || method.WaitsForLock ? RunAsync(method, call, next) : AnswerAsync(method, call, next);
+    }
+
+    /// <param name="request">The request, or null if the requests arrive as a stream.</param>
+    /// <exception cref="NodeException">The call is refused.</exception>
+    private async ValueTask<AccessRequest> AdmitAsync(ApiMethod method, object? request, RequestContext context)
+    {
+        // The request has no caller yet if its route is public, or if access control was disabled when it began.
+        var caller = context.Request.Caller ??=
+            await callers.IdentifyAsync(context.Request, context.Request.Token).ConfigureAwait(false);
+        var access = method.AccessRequestOf(caller);
+        access.Bytes = (request as IMessage)?.CalculateSize() ?? 0;
+        NodeError? invalid = null;
+        try
+        {
+            if (request is not null) requestBuilder.Fill(access, caller, request);
+        }
+        catch (NodeException e)
+        {
+            // Report this error only after authorization, so that an unauthorized caller learns nothing from it.
+            invalid = e.Error;
+        }
+        var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
+        return (refusal ?? invalid) is { } error ? throw new NodeException(error) : access;
+    }
+
+    private async Task<TResponse?> AnswerAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+    {
+        await AdmitAsync(method, call.Request, call.Context).ConfigureAwait(false);
+        var answer = await next(call).ConfigureAwait(false);
+        if (method.Access.Scope == Scope.Keys)
+            gate.RateLimiter?.ChargeResponse(call.Context.Caller, ((IMessage)answer!).CalculateSize());
+        return answer;
+    }
+
+    private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,
+        CallHandler<TRequest, TResponse> next)
+    {
+        var access = await AdmitAsync(method, call.Request, call.Context).ConfigureAwait(false);
+        var caller = call.Context.Caller;
+        using var revocable = new CancellableCall(call.Context);
+        using var registration = running.Register(caller, () =>
+        {
+            if (gate.Check(caller, access) is { } refusal) revocable.End(refusal);
+        }, revocable.End);
+        try
+        {
+            return await next(call with { Context = revocable }).ConfigureAwait(false);
+        }
+        catch (Exception e) when (revocable.EndedBy is { } refusal && Errors.EndsCall(e))
+        {
+            gate.Conclude(caller, access, refusal);
+            // Report the outcome as unknown, because the call may have taken effect before the permission was revoked.
+            throw new NodeException(refusal with { OutcomeUnknown = true });
+        }
+    }
+}

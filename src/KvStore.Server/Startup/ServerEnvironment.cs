@@ -1,0 +1,15 @@
+using KvStore.Node.Time;
+using KvStore.Server.Configuration;
+using KvStore.Server.Encryption;
+using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Startup;
+
+/// <summary>The settings, files, clocks and loggers that every startup stage uses.</summary>
+internal sealed record ServerEnvironment(KvStoreServerOptions Options, IFileSystem Files, ITimeSource Time,
+    TimeProvider WallClock, ILoggerFactory Loggers, ILogger Logger)
+{
+    /// <summary>Null if the data directory is not encrypted.</summary>
+    public NodeEncryption? Encryption { get; init; }
+}
