@@ -1,5 +1,5 @@
 using System.Text;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli;
 

@@ -1,4 +1,4 @@
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using KvStore.Client;
-using KvStore.Jepsen.Processes;
 using KvStore.Server.Configuration;
+using KvStore.Shared.Ports;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Testing;

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Cli.Tests;
 

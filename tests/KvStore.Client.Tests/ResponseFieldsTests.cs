@@ -1,4 +1,5 @@
 using KvStore.Client.Internal.Wire;
+using KvStore.Shared.Wire;
 
 namespace KvStore.Client.Tests;
 
@@ -19,7 +20,7 @@ public sealed class ResponseFieldsTests
     private static List<(int, ulong, string)> Read(string hex)
     {
         var fields = new List<(int, ulong, string)>();
-        var reader = new StateMachine.Entries.WireReader(Convert.FromHexString(hex));
+        var reader = new WireReader(Convert.FromHexString(hex));
         while (reader.TryReadField(out var number, out var value, out var bytes))
             fields.Add((number, value, Convert.ToHexString(bytes)));
         return fields;

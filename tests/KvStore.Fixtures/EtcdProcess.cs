@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grpc.Net.Client;
-using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Fixtures;
 

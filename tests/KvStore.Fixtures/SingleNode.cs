@@ -1,7 +1,7 @@
 using KvStore.Client;
-using KvStore.Jepsen.Processes;
 using KvStore.Server;
 using KvStore.Server.Configuration;
+using KvStore.Shared.Ports;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 

@@ -24,7 +24,7 @@ pack_once "$directory"
 # The copy has the repository's package versions, analyzers and style rules, but none of the product's sources.
 tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.{props,targets} Directory.Packages.props \
   tests/Directory.Build.props tests/Shared tests/integrations docs/integrations \
-  jepsen/KvStore.Jepsen/Processes/PortBlock.cs | tar x -C "$directory"
+  src/Shared/Ports/PortBlock.cs | tar x -C "$directory"
 cd "$directory"
 quietly dotnet build tests/integrations -c $configuration -p:KvStorePackageVersion="$test_version" -p:NuGetAudit=false -m:1 \
   -p:RestoreAdditionalProjectSources="$feed" -p:RunAnalyzers=true -warnaserror -o out -v q -nologo

@@ -4,9 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using KvStore.Jepsen.Workloads.EtcdApi;
-using KvStore.Protocol.Platform;
-using KvStore.Protocol.Tls;
 using KvStore.Shared.Checks;
+using KvStore.Shared.Tls;
+using KvStore.Shared.Tls.Platform;
 
 namespace KvStore.Jepsen.Checks;
 

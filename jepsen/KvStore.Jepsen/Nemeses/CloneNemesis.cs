@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Jepsen.Nemeses;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using KvStore.Jepsen.Disks;
 using KvStore.Jepsen.Network;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Jepsen.Processes;
 

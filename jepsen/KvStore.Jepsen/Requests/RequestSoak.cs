@@ -1,6 +1,7 @@
 using System.CommandLine;
 using KvStore.Jepsen.Processes;
 using KvStore.Jepsen.Requests.Methods;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Jepsen.Requests;
 

@@ -2,7 +2,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.CredentialManagement;
 using Amazon.S3;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Backup.Storage;
 

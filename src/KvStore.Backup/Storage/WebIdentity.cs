@@ -3,7 +3,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.SecurityToken;
 using Amazon.SecurityToken.Model;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Backup.Storage;
 

@@ -1,6 +1,6 @@
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Bundles;
 

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using KvStore.Protocol.Text;
 using KvStore.Shared.Platform;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Certificates;
 

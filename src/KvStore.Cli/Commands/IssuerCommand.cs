@@ -2,7 +2,7 @@ using System.CommandLine;
 using KvStore.Cli.Certificates;
 using KvStore.Cli.Output;
 using KvStore.Client.Users;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Commands;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using KvStore.Client;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Commands;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using KvStore.Cli.Interactive;
 using KvStore.Cli.Streams;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Commands;
 

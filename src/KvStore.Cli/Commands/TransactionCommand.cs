@@ -4,7 +4,7 @@ using KvStore.Cli.Output;
 using KvStore.Cli.Transactions;
 using KvStore.Client;
 using KvStore.Client.Transactions;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Commands;
 

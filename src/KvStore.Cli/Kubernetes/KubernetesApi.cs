@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using KvStore.Protocol.Tls;
+using KvStore.Shared.Tls;
 
 namespace KvStore.Cli.Kubernetes;
 

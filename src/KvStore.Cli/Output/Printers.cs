@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Output;
 

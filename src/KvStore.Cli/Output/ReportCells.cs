@@ -1,5 +1,5 @@
 using KvStore.Client.Diagnostics;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Output;
 

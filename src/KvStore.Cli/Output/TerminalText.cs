@@ -1,6 +1,6 @@
 using System.Text;
 using KvStore.Cli.Streams;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Output;
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using KvStore.Client;
 using KvStore.Client.Standby;
-using KvStore.Protocol.Text;
 using KvStore.Shared.Indexes;
+using KvStore.Shared.Text;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Recovery;

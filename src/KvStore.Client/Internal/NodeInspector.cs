@@ -3,8 +3,8 @@ using System.Text;
 using Grpc.Core;
 using KvStore.Client.Diagnostics;
 using KvStore.Protocol.Surveys;
-using KvStore.Protocol.Text;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Text;
 
 namespace KvStore.Client.Internal;
 

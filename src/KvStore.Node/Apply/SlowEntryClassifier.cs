@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 

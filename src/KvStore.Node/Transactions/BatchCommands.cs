@@ -1,5 +1,6 @@
 using System.Buffers;
 using KvStore.Raft;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;

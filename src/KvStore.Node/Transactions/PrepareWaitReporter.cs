@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Measures;
 using KvStore.Node.Peer;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using KvStore.Shared.Tls;
 
 namespace KvStore.Protocol.Tls;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Protocol.Tls;
 

@@ -1,8 +1,9 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using KvStore.Protocol.Platform;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
+using KvStore.Shared.Tls;
+using KvStore.Shared.Tls.Platform;
 
 namespace KvStore.Protocol.Tls;
 

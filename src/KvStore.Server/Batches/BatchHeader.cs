@@ -1,4 +1,5 @@
 using KvStore.Protocol.Wire;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Batches;

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Text.Json;
-using KvStore.Protocol.Text;
 using KvStore.Shared.Platform;
+using KvStore.Shared.Text;
 
 namespace KvStore.Server.Configuration;
 

@@ -1,6 +1,6 @@
 using KvStore.Node.Time;
-using KvStore.Protocol.Text;
 using KvStore.Raft;
+using KvStore.Shared.Text;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Diagnostics;

@@ -1,8 +1,8 @@
 using KvStore.Protocol.Surveys;
-using KvStore.Protocol.Text;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Metrics;
+using KvStore.Shared.Text;
 
 namespace KvStore.Server.Diagnostics;
 

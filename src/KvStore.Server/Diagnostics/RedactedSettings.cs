@@ -1,6 +1,6 @@
 using System.Globalization;
-using KvStore.Protocol.Text;
 using KvStore.Server.Configuration;
+using KvStore.Shared.Text;
 
 namespace KvStore.Server.Diagnostics;
 

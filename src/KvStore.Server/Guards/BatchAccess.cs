@@ -7,6 +7,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Batches;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Session;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Users;
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
-using KvStore.Protocol.Tls;
+using KvStore.Shared.Tls;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Issuers;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Transactions;

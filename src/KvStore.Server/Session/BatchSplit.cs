@@ -1,6 +1,7 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
 using KvStore.Server.Batches;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Session;

@@ -14,8 +14,8 @@ using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Workers;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Session;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using KvStore.Protocol.V1;
 using KvStore.Server.Batches;
-using KvStore.StateMachine.Entries;
+using KvStore.Shared.Wire;
 
 namespace KvStore.Server.Telemetry;
 

@@ -10,6 +10,7 @@ using KvStore.Protocol.Tls;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
 using KvStore.Server.Connections;
+using KvStore.Shared.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tls;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
+using KvStore.Shared.Tls;
 
 namespace KvStore.Server.Tls;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;

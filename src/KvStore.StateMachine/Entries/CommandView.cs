@@ -1,4 +1,5 @@
 using System.Buffers;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Expiry;
 
 namespace KvStore.StateMachine.Entries;

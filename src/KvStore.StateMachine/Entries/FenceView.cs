@@ -1,4 +1,5 @@
 using System.Text.Unicode;
+using KvStore.Shared.Wire;
 
 namespace KvStore.StateMachine.Entries;
 

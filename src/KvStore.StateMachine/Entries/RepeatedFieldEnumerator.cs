@@ -1,3 +1,5 @@
+using KvStore.Shared.Wire;
+
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>

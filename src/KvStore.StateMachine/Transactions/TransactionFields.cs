@@ -1,4 +1,4 @@
-using KvStore.StateMachine.Entries;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;

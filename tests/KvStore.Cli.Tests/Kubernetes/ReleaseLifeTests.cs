@@ -2,9 +2,9 @@ using System.Collections;
 using System.Net;
 using KvStore.Cli.Kubernetes;
 using KvStore.Client;
-using KvStore.Jepsen.Processes;
 using KvStore.Server;
 using KvStore.Server.Configuration;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using KvStore.Jepsen.Network;
 using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Jepsen.Tests.Network;
 

@@ -3,10 +3,10 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
-using KvStore.Jepsen.Processes;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Configuration;
+using KvStore.Shared.Ports;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

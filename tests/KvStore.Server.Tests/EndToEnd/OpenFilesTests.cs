@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using KvStore.Client;
-using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Server.Tests.EndToEnd;
 

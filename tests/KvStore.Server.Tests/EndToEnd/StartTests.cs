@@ -1,5 +1,5 @@
 using System.Net;
-using KvStore.Jepsen.Processes;
+using KvStore.Shared.Ports;
 
 namespace KvStore.Server.Tests.EndToEnd;
 

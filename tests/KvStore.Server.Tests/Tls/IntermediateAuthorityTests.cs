@@ -6,6 +6,7 @@ using KvStore.Protocol.Tls;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Transport;
 using KvStore.Server.Tls;
+using KvStore.Shared.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Tls;

@@ -4,7 +4,7 @@ using KvStore.Client.Internal.Wire;
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
-using KvStore.StateMachine.Entries;
+using KvStore.Shared.Wire;
 
 namespace KvStore.Client.Internal.Transport;
 

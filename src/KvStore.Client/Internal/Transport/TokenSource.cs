@@ -1,5 +1,5 @@
 using System.Text.Json;
-using KvStore.Protocol.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Client.Internal.Transport;
 

@@ -1,5 +1,5 @@
 using KvStore.Protocol.Wire;
-using KvStore.StateMachine.Entries;
+using KvStore.Shared.Wire;
 
 namespace KvStore.Client.Internal.Wire;
 

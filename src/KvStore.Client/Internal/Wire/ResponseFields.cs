@@ -1,4 +1,4 @@
-using KvStore.StateMachine.Entries;
+using KvStore.Shared.Wire;
 
 namespace KvStore.Client.Internal.Wire;
 

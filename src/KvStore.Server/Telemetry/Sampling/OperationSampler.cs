@@ -1,6 +1,7 @@
 using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.Server.Batches;
+using KvStore.Shared.Wire;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;

@@ -1,3 +1,4 @@
+using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Telemetry.Sampling;

@@ -1,4 +1,4 @@
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>Measures how far a misspelt name is from a known one.</summary>
 internal static class EditDistance

@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Tls;
+namespace KvStore.Shared.Tls;
 
 /// <summary>The TLS settings for a server other than a node, such as etcd or the Kubernetes API server.</summary>
 internal static class ForeignServerTls

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>
 /// Makes control characters visible, so that a key, a value or a name cannot forge lines or send commands to a

@@ -1,4 +1,4 @@
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>The reader for every text file that a user supplies to a node, the SDK or kvctl.</summary>
 internal static class TextFile

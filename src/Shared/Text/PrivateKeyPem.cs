@@ -1,4 +1,4 @@
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>Explains why a file does not provide a usable private key.</summary>
 internal static class PrivateKeyPem

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Tls;
+namespace KvStore.Shared.Tls;
 
 /// <summary>
 /// Decides whether a valid certificate chain is trusted according to the CA file. Chain validation alone trusts every

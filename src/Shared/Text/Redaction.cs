@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>Removes key names, values and credentials from text that leaves a node for troubleshooting.</summary>
 internal static partial class Redaction

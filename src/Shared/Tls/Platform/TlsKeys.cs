@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Platform;
+namespace KvStore.Shared.Tls.Platform;
 
 /// <summary>Prepares private keys for the TLS library of the operating system.</summary>
 internal static class TlsKeys

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Tls;
+namespace KvStore.Shared.Tls;
 
 /// <summary>The files and environment variables by which a pod reaches its Kubernetes API server.</summary>
 internal static class PodServiceAccount

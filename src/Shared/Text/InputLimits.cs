@@ -1,4 +1,4 @@
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>Size limits of the files and streams that users supply.</summary>
 internal static class InputLimits

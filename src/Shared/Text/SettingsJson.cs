@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>The JSON dialect of a node's configuration file and of kvctl's profile.</summary>
 internal static class SettingsJson

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Tls;
+namespace KvStore.Shared.Tls;
 
 /// <summary>Decides whether a certificate is accepted, and explains a refusal in a few words.</summary>
 internal static class CertificateCheck

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace KvStore.StateMachine.Entries;
+namespace KvStore.Shared.Wire;
 
 /// <summary>
 /// Reads the protobuf wire format from a span without allocating. It never throws: invalid input sets

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace KvStore.Jepsen.Processes;
+namespace KvStore.Shared.Ports;
 
 /// <summary>
 /// A block of consecutive loopback ports that is reserved for one run. The first port stays bound as a lock, so

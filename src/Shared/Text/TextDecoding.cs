@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace KvStore.Protocol.Text;
+namespace KvStore.Shared.Text;
 
 /// <summary>Decodes text as editors and shells save it: UTF-8, or whatever a byte order mark (BOM) declares.</summary>
 internal static class TextDecoding

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace KvStore.Protocol.Tls;
+namespace KvStore.Shared.Tls;
 
 /// <summary>Identifies one certificate of a chain.</summary>
 /// <param name="Subject">The subject, for messages.</param>
