@@ -14,9 +14,9 @@ internal static class IndexLimits
 
     /// <summary>
     /// Per-tenant indexes are not cut into pieces beyond this number of ranges in the cluster, which leaves room for
-    /// new keyspaces and hot spots.
+    /// new keyspaces and for the splits of large ranges.
     /// </summary>
-    public const int RangesForPiecesMax = 960;
+    public const int RangesForPiecesMax = 768;
 
     /// <summary>The maximum size of an entry's key and value together.</summary>
     public const int EntryBytesMax = 2048;
