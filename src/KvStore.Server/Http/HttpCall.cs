@@ -7,7 +7,6 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
-using KvStore.Server.Grpc;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
 using KvStore.Server.Pipeline;

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Grpc.Core;
-using KvStore.Server.Grpc;
 
 namespace KvStore.Server.Pipeline;
 

@@ -73,7 +73,7 @@ public sealed class IndexCatalogTests
     }
 
     [Fact]
-    public void Per-tenant_indexes_of_different_kinds_of_record_do_not_share_the_limit_of_a_key()
+    public void Tenant_indexes_of_different_kinds_of_record_do_not_share_the_limit_of_a_key()
     {
         for (var i = 0; i < IndexLimits.PerPrefixMax; i++) Assert.Null(RefusalOf($"n{i}", Tenant(1, "users/")));
         Assert.Null(RefusalOf("orders", Tenant(1, "orders/")));

@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Telemetry;
-using KvStore.Server.Telemetry.Sampling;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node.Measures;
-using KvStore.Server.Grpc;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 
