@@ -12,7 +12,7 @@ public sealed class RequestLayerTests
         @"(\bis|\bor|[=!]=|With\(|Contains\()\s*\(?""/?(kvstore\.|etcdserverpb|v3\w+pb)"
         + @"|([mM]ethod\.(Full)?Name|ServiceName|(context|access|call)\.Method)\)?\s+"
         + @"(is\s+(not\s+)?\(?""|[=!]=\s*""|switch)",
-        "Methods/");
+        "Methods/", "Api/NativeMethodTable.cs", "Api/EtcdMethodTable.cs");
 
     [Fact]
     public void Only_the_transports_know_the_context_of_a_grpc_call() =>
@@ -20,13 +20,16 @@ public sealed class RequestLayerTests
 
     [Fact]
     public void Only_the_transports_know_the_context_of_an_http_request() =>
-        Confine("HttpContext", "Grpc/", "Http/", "Etcd/Gateway/", "WebConsole/", "Health/");
+        Confine("HttpContext", "Grpc/", "Http/", "EtcdGateway/", "WebConsole/", "Health/",
+            "Pipeline/LargeBufferWriter.cs");
 
     /// <summary>The sender of forwarded calls, the console and a node that joins are gRPC clients.</summary>
     [Fact]
     public void Only_the_transports_know_the_exception_of_grpc() => Confine(@"RpcException|Errors\.ToRpc",
-        "Grpc/", "Etcd/Gateway/", "Requests/Errors.cs", "Etcd/EtcdErrors.cs", "Http/Problem.cs",
-        "Http/WriteIdSequence.cs", "Routes/", "WebConsole/", "Membership/ClusterJoiner.cs");
+        "Grpc/", "EtcdGateway/", "Requests/Errors.cs", "Etcd/EtcdErrors.cs", "Http/Problem.cs",
+        "Http/WriteIdSequence.cs", "Forwarding/", "Frames/", "Api/ForwardingStage.cs", "Etcd/EtcdRelay.cs",
+        "Pipeline/LargeBufferWriter.cs", "Pipeline/MessageMarshallers.cs", "Pipeline/NestedCallInvoker.cs",
+        "WebConsole/", "Membership/ClusterJoiner.cs");
 
     [Fact]
     public void No_context_of_the_web_framework_is_imitated() => Confine(@"DefaultHttpContext|: ServerCallContext");

@@ -5,8 +5,6 @@ using KvStore.Node;
 using KvStore.Node.Forwarding;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Server.Frames;
-using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -16,7 +14,7 @@ namespace KvStore.Server.Forwarding;
 
 /// <summary>
 /// Sends calls to another node: small point requests in peer frames, and all others by gRPC. It reports failures as
-/// <see cref="PeerCalls"/> does. <see cref="FrameCallServer"/> is the other side of the frames.
+/// <see cref="PeerCalls"/> does. <c>FrameCallServer</c> is the other side of the frames.
 /// </summary>
 /// <param name="isLost">Returns whether the peer is unresponsive, or has been replaced as the leader.</param>
 /// <param name="requestBytesMax">The size limit of the gRPC messages that nodes receive.</param>

@@ -1,10 +1,9 @@
 using KvStore.Server.Access;
-using KvStore.Server.Guards;
 
 namespace KvStore.Server.Methods;
 
 /// <summary>
-/// The permission that a method requires, and its exemptions. <see cref="AccessRequestBuilder"/> adds the permissions
+/// The permission that a method requires, and its exemptions. <c>AccessRequestBuilder</c> adds the permissions
 /// on the keys that a request touches.
 /// </summary>
 internal sealed record AccessRule(Scope Scope, MetaGroupLossPolicy OnMetaGroupLoss = MetaGroupLossPolicy.Unavailable)
