@@ -2,7 +2,7 @@ using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace KvStore.Server.Grpc;
+namespace KvStore.Server.Pipeline;
 
 /// <summary>Applies a method's marshallers to messages that do not travel over HTTP/2.</summary>
 internal static class MessageBytes
