@@ -32,9 +32,11 @@ public sealed class SlowTests : IAsyncLifetime
         foreach (var slow in (ulong[])[1, 2])
         {
             _disks[slow - 1].Stall();
+            var paused = GC.GetTotalPauseDuration();
             var put = client.PutAsync($"a/{slow}", "1").AsTask();
-            await UntilAsync(client, report =>
-                report.SlowDisks.Any(disk => disk.Node == slow && disk.IsStalled && disk.Longest > Long));
+            // The stall must outlast any pause of this process, which would otherwise explain it.
+            await UntilAsync(client, report => report.SlowDisks.Any(disk => disk.Node == slow && disk.IsStalled
+                && disk.Longest > 3 * Long + (GC.GetTotalPauseDuration() - paused)));
             _disks[slow - 1].GoOn();
             await put;
 

@@ -242,7 +242,7 @@ public sealed class BadInputTests(SingleNode node) : IClassFixture<SingleNode>, 
         var standard = Google.Rpc.Status.Parser.ParseFrom(e.Trailers.GetValueBytes("grpc-status-details-bin") ?? []);
         Assert.Equal(((int)status, e.Status.Detail), (standard.Code, standard.Message));
         var info = Assert.Single(standard.Details).Unpack<Google.Rpc.ErrorInfo>();
-        var codeName = NameOf(Error.CodeFieldNumber, (int)code)["ERROR_CODE_".Length..];
+        var codeName = NameOf(Error.CodeFieldNumber, (int)code);
         var reasonName = NameOf(Error.ReasonFieldNumber, (int)error.Reason)["ERROR_REASON_".Length..];
         Assert.Equal(("kvstore", reasonName == "OTHER" ? codeName : reasonName, codeName, error.OutcomeUnknown),
             (info.Domain, info.Reason, info.Metadata["code"], bool.Parse(info.Metadata["outcomeUnknown"])));
