@@ -49,8 +49,8 @@ public static class KvStoreNodeExtensions
         public async Task StartAsync(CancellationToken cancellationToken)
         {
             await server.StartAsync(cancellationToken).ConfigureAwait(false);
-            _ = StopWhenFailed();
             await server.WaitForOwnMapAsync(cancellationToken).ConfigureAwait(false);
+            _ = StopWhenFailed();
         }
 
         public Task StopAsync(CancellationToken cancellationToken) => server.StopAsync(cancellationToken);

@@ -196,7 +196,8 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         Assert.Equal(1, await indexes.CountAsync("t/", "name", new() { Equal = ["eu/acme", "ann"] }));
 
         var map = await Client.Cluster.MapAsync();
-        foreach (var (prefix, isCovered) in new[] { ("t/us/copy/", true), ("t/old/eu/acme/", false) })
+        foreach (var (prefix, isCovered) in
+            new[] { ("t/us/copy/", true), ("t/us/copy/users/", true), ("t/old/eu/acme/", false) })
         {
             var warnings = new List<string>();
             await IndexRestorer.RunAsync(Client, KeyspaceSet.Of(map, map.Ranges, isComplete: true)!.Live,

@@ -28,7 +28,7 @@ if [ "${1:-}" = --release ]; then
   [ -e "$sdks/src/KvStore.Client/Recipes/KvDayMatch.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/CronCommands.cs"
 fi
 peer=$sdks/tests/KvStore.SdkPeer/bin/$configuration/net10.0/KvStore.SdkPeer.dll
-if { [ "$sdks" != "$root" ] || ! is_test_run; } && stale "$peer" "$sdks"/{src/KvStore.Client,tests/KvStore.SdkPeer}; then
+if { [ "$sdks" != "$root" ] || ! is_test_run; } && stale "$peer" "$sdks"/{src,tests/KvStore.SdkPeer}; then
   (root=$sdks build tests/KvStore.SdkPeer)
   touch "$peer"
 fi

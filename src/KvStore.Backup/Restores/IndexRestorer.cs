@@ -63,9 +63,13 @@ internal static class IndexRestorer
             && (index.Fields[0].Type != KvIndexFieldType.Tenant || KeepsTenants(target, saved, index)));
 
     /// <summary>Whether the new prefix leaves the subprefix of each key where a per-tenant index expects it.</summary>
-    private static bool KeepsTenants(RestoreTarget target, byte[] saved, KvIndexDefinition index) =>
-        AfterTenant(target.As.Span[index.Prefix.Length..], index.Fields[0].Segments)
-        == AfterTenant(target.Prefix.Span[saved.Length..], index.Fields[0].Segments);
+    private static bool KeepsTenants(RestoreTarget target, byte[] saved, KvIndexDefinition index)
+    {
+        var tenant = index.Fields[0];
+        var restored = AfterTenant(target.As.Span[index.Prefix.Length..], tenant.Segments);
+        return restored == AfterTenant(target.Prefix.Span[saved.Length..], tenant.Segments)
+            || (restored.MissingSlashes == 0 && restored.Remainder.Span.StartsWith(((KvBytes)tenant.Subprefix).Span));
+    }
 
     private static (int MissingSlashes, KvBytes Remainder) AfterTenant(ReadOnlySpan<byte> key, int slashes)
     {

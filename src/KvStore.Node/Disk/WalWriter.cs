@@ -167,8 +167,8 @@ internal sealed class WalWriter : NodeWorker
         MayReleaseEarly(group) ? _wal.QuietGroups.IndexToRelease(group) : LogIndex.None;
 
     /// <summary>
-    /// A stopped replica cannot checkpoint. While a node of the group is unresponsive, the followers keep their entries
-    /// too, because any of them may lead when that node returns.
+    /// A stopped replica cannot checkpoint. While a node of the group is unresponsive, the followers release nothing
+    /// early either, because any of them may lead when that node returns.
     /// </summary>
     private bool MayReleaseEarly(GroupId group) => _view().Find(group) is { StoppedReason: null }
         && _view().Map?.Find(group)?.Replicas.Any(other => RoundTrips.Unresponsive.Contains(other.Node)) != true;

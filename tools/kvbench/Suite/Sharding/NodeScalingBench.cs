@@ -68,7 +68,7 @@ internal sealed class NodeScalingBench(Workspace workspace) : IAsyncDisposable
         var large = await Large;
         var tenants = large with { Data = [await large.Data[0].WithTenantIndexesAsync(workspace.Interrupted)] };
         await large.Data[0].Cluster.SpreadLeadersAsync();
-        Load local = new("inserts with tenant-per-tenant indexes", tenants, InsertAsync),
+        Load local = new("inserts with per-tenant indexes", tenants, InsertAsync),
             global = new("inserts with global indexes", large, InsertAsync);
         var (_, best) = await MeasureBesideOneGroupAsync(global.Name, InsertAsync, Callers, local, global);
         var commits = local.Median(round => round.Counts[CapacityMeter.TwoPhaseCommits]);
