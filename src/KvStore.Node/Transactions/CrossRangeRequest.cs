@@ -1,7 +1,6 @@
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Shared.Versions;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Indexes;
@@ -56,8 +55,7 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         }
         catch (TransactionRefusedException e)
         {
-            throw new NodeException(NodeError.Of(
-                new CommandRefusal(e.Status, "transaction." + e.Message, e.Keys) { Cause = e.Refusal.Cause }));
+            throw new NodeException(NodeError.Of(e.OfCommand));
         }
         return cut.FirstRange.Id == range.Id
             ? new CrossRangeRequest(batch, replica, transaction, cut, view.LowestAwaited, commands.Current.Sequence)

@@ -10,6 +10,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Node.Transactions;
@@ -166,10 +167,10 @@ public sealed class KeyLockOperations
         }
         catch (TransactionRefusedException e)
         {
-            // The plan validates the intervals as if they were a transaction's operations, so rename the field in its
-            // error.
+            // The plan validates the intervals as if they were a transaction's operations.
             throw Error(NodeErrorCode.InvalidArgument,
-                e.Message.Replace("success[", "intervals[", StringComparison.Ordinal));
+                e.Refusal is { Code: RefusalCode.InSuccess, Arguments: [var index, { Value: Refusal cause }] }
+                    ? $"intervals[{index.Value}].{cause.Message}" : e.Message);
         }
     }
 

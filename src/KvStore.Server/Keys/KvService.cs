@@ -221,12 +221,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         batch.Operations.Add(operation);
         return limits.Check(batch.ToByteArray(), range, out var validated) is not { } refusal
             ? operation.Transaction is null ? validated : CrossRangeMarker.Mark(validated, range)
-            : throw new NodeException(
-                NodeError.Of(
-                    refusal with
-                    {
-                        Message = refusal.Message.Replace("operations[0].", "", StringComparison.Ordinal),
-                    }));
+            : throw new NodeException(NodeError.Of(refusal with { Operation = null }));
     }
 
     private async Task<GetResponse> ReadAsync(RangeDescriptor range, GetRequest request, RequestContext context)

@@ -57,7 +57,7 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
         var refusal =
             CommandValidator.Check(batch, range is null ? _ordinary : Of(range), out validated, range?.Colocation);
         return refusal is { } found && range is { IsEtcd: true } && !HasLargeRecords && SuitsEtcd(batch)
-            ? found with { Message = found.Message + UpgradeAdvice } : refusal;
+            ? found with { Detail = found.Detail + UpgradeAdvice } : refusal;
     }
 
     /// <summary>Whether an etcd keyspace accepts the batch at the newest cluster version.</summary>

@@ -3,8 +3,8 @@ using KvStore.StateMachine.Entries;
 
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>Names a command of a batch, or one put of a load, in an error message.</summary>
-internal readonly record struct CommandPath(CommandKind Kind, int Operation, int? Put = null)
+/// <summary>Names a command, or one put of a load, in an error message.</summary>
+internal readonly record struct CommandPath(CommandKind Kind, int? Put = null)
 {
     public override string ToString()
     {
@@ -18,7 +18,6 @@ internal readonly record struct CommandPath(CommandKind Kind, int Operation, int
             CommandKind.Load => "load",
             _ => throw new InvalidOperationException($"{Kind} is not a command"),
         };
-        return Put is null ? string.Create(CultureInfo.InvariantCulture, $"operations[{Operation}].{field}")
-            : string.Create(CultureInfo.InvariantCulture, $"operations[{Operation}].{field}.puts[{Put}]");
+        return Put is null ? field : string.Create(CultureInfo.InvariantCulture, $"{field}.puts[{Put}]");
     }
 }

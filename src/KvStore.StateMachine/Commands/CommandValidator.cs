@@ -57,9 +57,10 @@ public static class CommandValidator
         var (onlyStore, givesVersions, features) = (true, false, Features.None);
         foreach (var command in batch.Commands)
         {
+            if (CheckKind(command, i) is { } unknown) return unknown;
             if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases, ref features, ref first)
                 is { } error)
-                return error;
+                return error with { Operation = i };
             onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete or CommandKind.Load;
             if (command.Ttl.IsPresent) features |= Features.Ttl;
             if (command.Kind is CommandKind.Put or CommandKind.Increment || command.HasValue)
@@ -83,35 +84,31 @@ public static class CommandValidator
         return null;
     }
 
+    private static CommandRefusal? CheckKind(scoped in CommandView command, int i) => command.UnknownField switch
+    {
+        _ when command.Malformed => Invalid(Text($"operations[{i}] is not well-formed protobuf")),
+        0 => command.Kind == CommandKind.None ? Invalid(Text($"operations[{i}] contains no operation")) : null,
+        GetField or ScanField => Invalid(Text($"operations[{i}] is a read: a batch cannot mix reads and writes")),
+        OpenSessionField => Invalid(Text($"operations[{i}].open_session is not allowed in a batch of writes")),
+        _ => Unknown(Text($"operations[{i}]"), command.UnknownField),
+    };
+
     private static CommandRefusal? CheckCommand(scoped in CommandView command, int i, SessionId session,
         CommandLimits limits, Colocation? colocation, ref SortedSet<LeaseId>? leases, ref Features features,
         ref Transaction? first)
     {
-        if (command.Malformed) return Invalid(Text($"operations[{i}] is not well-formed protobuf"));
-        switch (command.UnknownField)
-        {
-            case 0: break;
-            case GetField or ScanField:
-                return Invalid(Text($"operations[{i}] is a read: a batch cannot mix reads and writes"));
-            case OpenSessionField:
-                return Invalid(Text($"operations[{i}].open_session is not allowed in a batch of writes"));
-            default: return Unknown(Text($"operations[{i}]"), command.UnknownField);
-        }
-        if (command.Kind == CommandKind.None) return Invalid(Text($"operations[{i}] contains no operation"));
-        if (command.UnknownBodyField != 0) return RefuseField(new(command.Kind, i), command.UnknownBodyField);
-        if (command.Fence.IsPresent && CheckFence(command.Fence, i) is { } error) return error;
+        if (command.UnknownBodyField != 0) return RefuseField(new(command.Kind), command.UnknownBodyField);
+        if (command.Fence.IsPresent && CheckFence(command.Fence) is { } error) return error;
         if (command.Sequence != 0 && session.IsNone)
-            return Invalid(
-                Text($"operations[{i}].sequence is {command.Sequence}, but the batch names no client session"));
+            return Invalid(Text($"sequence is {command.Sequence}, but the batch names no client session"));
         if (command.Sequence > CounterLimits.ValueMax)
-            return Invalid(
-                CounterLimits.Exceeded(Text($"operations[{i}].sequence"), command.Sequence, CounterLimits.ValueMax));
+            return Invalid(CounterLimits.Exceeded("sequence", command.Sequence, CounterLimits.ValueMax));
         return command.Kind switch
         {
             CommandKind.Transaction =>
                 CheckTransaction(command, i, limits, colocation, ref leases, ref features, ref first),
-            CommandKind.Load => CheckLoad(command, i, limits, ref leases, ref features),
-            _ => CheckContent(command, new CommandPath(command.Kind, i), limits),
+            CommandKind.Load => CheckLoad(command, limits, ref leases, ref features),
+            _ => CheckContent(command, new CommandPath(command.Kind), limits),
         };
     }
 
@@ -119,11 +116,11 @@ public static class CommandValidator
     /// Validates a load, which is a bulk write of many puts. The features that those puts use, such as TTLs, need not
     /// be recorded, because every cluster version that supports loads also supports those features.
     /// </summary>
-    private static CommandRefusal? CheckLoad(scoped in CommandView load, int i, CommandLimits limits,
+    private static CommandRefusal? CheckLoad(scoped in CommandView load, CommandLimits limits,
         ref SortedSet<LeaseId>? leases, ref Features features)
     {
         features |= Features.Load | Features.Value;
-        var (path, count) = (new CommandPath(CommandKind.Load, i), 0);
+        var (path, count) = (new CommandPath(CommandKind.Load), 0);
         var reader = new WireReader(load.Value);
         while (reader.TryReadTag(out var tag))
         {
@@ -155,10 +152,7 @@ public static class CommandValidator
         }
         catch (TransactionRefusedException e)
         {
-            return new CommandRefusal(e.Status, $"{new CommandPath(command.Kind, i)}.{e.Message}", e.Keys)
-            {
-                Cause = e.Refusal.Cause,
-            };
+            return e.OfCommand;
         }
     }
 
@@ -181,13 +175,13 @@ public static class CommandValidator
         }
     }
 
-    private static CommandRefusal? CheckFence(scoped in FenceView fence, int i)
+    private static CommandRefusal? CheckFence(scoped in FenceView fence)
     {
-        if (fence.Lock.IsEmpty) return Invalid(Text($"operations[{i}].fence.lock is empty"));
+        if (fence.Lock.IsEmpty) return Invalid("fence.lock is empty");
         if (fence.Lock.Length > LockLimits.NameBytesMax)
-            return TooLong(Text($"operations[{i}].fence.lock"), fence.Lock.Length, LockLimits.NameBytesMax);
-        if (fence.HasMalformedName) return Invalid(Text($"operations[{i}].fence.lock is not UTF-8"));
-        return fence.Token == 0 ? Invalid(Text($"operations[{i}].fence.token is 0")) : null;
+            return TooLong("fence.lock", fence.Lock.Length, LockLimits.NameBytesMax);
+        if (fence.HasMalformedName) return Invalid("fence.lock is not UTF-8");
+        return fence.Token == 0 ? Invalid("fence.token is 0") : null;
     }
 
     private static void AddFence(ref List<WriteFence>? fences, scoped in FenceView view)

@@ -15,6 +15,9 @@ internal sealed class TransactionRefusedException(CommandStatus status, Refusal 
     /// <summary>The refusal in the form that a command's result stores.</summary>
     public Refusal OfWholeTransaction => new(RefusalCode.NothingChanged, refusal);
 
+    /// <summary>The refusal of a command that has not been proposed.</summary>
+    public CommandRefusal OfCommand => new(status, $"transaction.{Message}", Keys) { Cause = refusal.Cause };
+
     /// <inheritdoc cref="Refusal.Message"/>
     public override string Message => refusal.Message;
 

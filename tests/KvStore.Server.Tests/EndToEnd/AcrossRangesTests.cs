@@ -76,8 +76,8 @@ public sealed class AcrossRangesTests(AcrossRangesTests.PatientNode fixture)
         [
             (new(), StatusCode.InvalidArgument, "intervals"),
             (new() { Intervals = { new KeyInterval() } }, StatusCode.InvalidArgument, "key is empty"),
-            (new() { Intervals = { new KeyInterval { Key = Bytes("b"), End = Bytes("a") } } },
-                StatusCode.InvalidArgument, "end"),
+            (new() { Intervals = { new KeyInterval { Key = Bytes("success["), End = Bytes("a") } } },
+                StatusCode.InvalidArgument, "intervals[0].end: 'a' must be greater than the key 'success['"),
             (new() { Keyspace = "missing", Intervals = { new KeyInterval { Key = Bytes("a") } } },
                 StatusCode.NotFound, "missing"),
         ];
