@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using KvStore.Client.Internal;
 using KvStore.Client.Tests.Watching;
 
@@ -42,6 +44,61 @@ public sealed class AddressRotationTests
         {
             Assert.True(failed.Add(all.Single(address => calls.InvokerTo(address) == invoker)));
             return new(new Status(StatusCode.Unavailable, "no leader"));
+        }
+    }
+
+    [Fact]
+    public async Task Refreshes_also_ask_an_avoided_node_because_only_replicas_know_their_leader()
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 4);
+        var calls = new ConcurrentQueue<(string, string)>();
+        await using var client = await ConnectAsync(cluster, calls, new());
+        client.Dispatcher.Connections.To(cluster.Addresses[4]).Reachability.Avoid();
+
+        foreach (var _ in cluster.Nodes) await client.Dispatcher.Topology.RefreshAsync();
+
+        Assert.Contains((cluster.Addresses[4], "GetMap"), calls);
+    }
+
+    [Fact]
+    public async Task A_unary_attempt_that_times_out_checks_whether_its_node_is_frozen()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var (calls, clock, attempt) = (new ConcurrentQueue<(string, string)>(), new ClientClock(), Patiently.Limit);
+        await using var client = await ConnectAsync(cluster, calls, new()
+        {
+            Transport = KvTransport.Unary, TimeProvider = clock, AttemptTimeout = attempt, Timeout = 20 * attempt,
+        });
+        cluster.Node(1).Next(Fate.Silence);
+        var read = client.GetAsync("a").AsTask();
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(Patiently.Limit));
+
+        clock.Advance(4 * attempt);
+
+        await Patiently.UntilAsync(() => calls.Contains((cluster.Addresses[1], "Probe")), "the node is probed");
+        Assert.Null(await read);
+    }
+
+    private static async Task<KvClient> ConnectAsync(FakeCluster cluster, ConcurrentQueue<(string, string)> calls,
+        KvClientOptions options)
+    {
+        var client = new KvClient([cluster.Addresses[1]], options,
+            url => new InterceptedChannel(url, new Recorder(new Uri(url).Authority, calls)));
+        // Otherwise a slow first response would mark a node as failing, and these channels never clear that mark.
+        foreach (var node in cluster.Addresses.Values)
+            client.Dispatcher.Connections.To(node).Reachability.MarkAnswered();
+        await client.Cluster.MapAsync();
+        return client;
+    }
+
+    private sealed class Recorder(string address, ConcurrentQueue<(string, string)> calls) : Interceptor
+    {
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        {
+            calls.Enqueue((address, context.Method.Name));
+            return continuation(request, context);
         }
     }
 }

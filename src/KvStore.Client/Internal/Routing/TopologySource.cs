@@ -194,9 +194,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// Addresses to try for a call that any node answers, in an order that changes from call to call. Addresses that
     /// are failing come last, after those that have been unavailable.
     /// </summary>
-    public string[] Candidates() => Candidates(ref _rotation);
+    public string[] Candidates() => Candidates(ref _rotation, static each => each.Reachability.Avoidance);
 
-    private string[] Candidates(ref int rotation)
+    private string[] Candidates(ref int rotation, Func<NodeConnection, long> rank)
     {
         var turn = (uint)Interlocked.Increment(ref rotation);
         var byFailure = Current.Nodes.Values.Concat(seeds).Distinct().Select(connections.To)
@@ -206,8 +206,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return [.. Rotate([.. byFailure[false]]), .. Rotate([.. byFailure[true]])];
 
         IEnumerable<string> Rotate(NodeConnection[] all) =>
-            all.Select((_, index) => all[(turn + index) % all.Length]).OrderBy(each => each.Reachability.Avoidance)
-                .Select(each => each.Address);
+            all.Select((_, index) => all[(turn + index) % all.Length]).OrderBy(rank).Select(each => each.Address);
     }
 
     /// <returns>Whether the known leader of any group has changed.</returns>
@@ -330,7 +329,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     {
         if (pause > TimeSpan.Zero) await Task.Delay(pause, time).ConfigureAwait(false);
         Failure? failure = null;
-        var candidates = Candidates(ref _refreshRotation);
+        // No node is avoided, because it may be the only one that knows the leader of its groups.
+        var candidates = Candidates(ref _refreshRotation, static _ => 0);
         foreach (var addresses in candidates.Chunk(AskedAtOnce))
         {
             var hadSlowNode = failure is { HasSlowNode: true };

@@ -94,6 +94,8 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled
             && options.CancellationToken.IsCancellationRequested)
         {
+            // In a large cluster, the next maps may all come from nodes that do not know the group's new leader.
+            _ = connection.Stalls?.CheckAsync();
             failure = new Failure(ErrorCode.DeadlineExceeded, $"{connection.Address}: the attempt timed out")
             {
                 OutcomeUnknown = true, Cause = e,
