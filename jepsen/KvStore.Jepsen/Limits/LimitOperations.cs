@@ -68,7 +68,7 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, u
         {
             await client.Cluster.TransferLeadershipAsync(group, copyNode);
         }
-        catch (KvPreconditionFailedException) when (attempts > 1)
+        catch (KvException e) when (attempts > 1 && Nemeses.TransferNemesis.IsSickTarget(e))
         {
             // The copies may have made the node's disk so slow that the node takes no leaderships for a while.
             await Task.Delay(TimeSpan.FromSeconds(1));

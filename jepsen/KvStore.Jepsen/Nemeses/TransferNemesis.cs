@@ -22,7 +22,7 @@ internal sealed class TransferNemesis : INemesis
         {
             await context.Client.Cluster.TransferLeadershipAsync(group, (ulong)target + 1);
         }
-        catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)
+        catch (KvException e) when (e.IsTransient || IsSickTarget(e))
         {
             // The leader changed on its own, or another fault blocked the transfer or made its target sick. Each
             // case still counts as a fault.
@@ -31,4 +31,8 @@ internal sealed class TransferNemesis : INemesis
 
         context.Log.End(fault);
     }
+
+    /// <summary>Whether a transfer was refused because its target is sick. That refusal has no own reason.</summary>
+    public static bool IsSickTarget(KvException error) => error is KvPreconditionFailedException
+        && error.Message.Contains("takes no leaderships", StringComparison.Ordinal);
 }
