@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        kind: [simulation, ageing]
+        kind: [simulation, stack, ageing]
     steps:
       - uses: actions/checkout@v7
         with:

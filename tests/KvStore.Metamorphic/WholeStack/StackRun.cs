@@ -50,6 +50,14 @@ internal sealed class StackRun
         // An incident lasts too long for the cost of moves, and an upgrade starts without per-tenant indexes.
         if (Runs(nameof(Indexes)) && _procedureName is not ("incident" or "upgrade"))
             _workloads.Add(new TenantMoves(world) { Merges = !watches });
+        // Two seeds in seven add recipes. The procedures' turns have another period, so they all meet them.
+        Workload[] recipes =
+        [
+            new Elections(world), new Permits(world), new UniqueIds(world), new EventStreams(world),
+            new Schedulers(world),
+        ];
+        if (seed % 7 is 3 or 4 && _procedureName != "switchover")
+            _workloads.AddRange(recipes.OrderBy(_ => random.Next()).Take(3));
     }
 
     public TimeSpan Simulated => _world.Now;
@@ -106,7 +114,8 @@ internal sealed class StackRun
             foreach (var workload in _workloads) await workload.FinishAsync(client);
         foreach (var caller in callers) await caller.Client.DisposeAsync();
         _phase = $"the end of the procedure {_procedureName}";
-        await _procedure.AfterwardsAsync();
+        // A static table keeps a closed client's job dispatchers, and so this whole run, until their next tick.
+        await Task.WhenAll(_procedure.AfterwardsAsync(), _world.PassAsync(1.1));
         if (_world.Sites is not [_, var copy]) return;
         _phase = "the check of the second site";
         await using var successor = _world.Connect(copy);

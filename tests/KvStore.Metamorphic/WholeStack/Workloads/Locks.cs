@@ -8,7 +8,7 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// <summary>Clients update keys of other groups under a lock. No fenced update may overwrite another.</summary>
 internal sealed class Locks(StackWorld world) : Workload(world)
 {
-    private static readonly KvLockOptions Options = new() { TimeToLive = TimeSpan.FromSeconds(2) };
+    public static readonly KvLockOptions Options = new() { TimeToLive = TimeSpan.FromSeconds(2) };
 
     private readonly LockCheck _check = new("guard", world.Findings);
 

@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 using KvStore.Metamorphic.WholeStack.World;
@@ -9,8 +8,6 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// <summary>Every job that was enqueued must be completed, and the effect of its completion must apply once.</summary>
 internal sealed class Queues(StackWorld world) : Workload(world)
 {
-    private static readonly KvLockOptions Hold = new() { TimeToLive = TimeSpan.FromSeconds(2) };
-
     private readonly Receipts _receipts = new(world, "job");
 
     public override async Task StepAsync(Caller caller)
@@ -19,7 +16,8 @@ internal sealed class Queues(StackWorld world) : Workload(world)
         if (World.Random.Chance(60))
             _receipts.Record(receipt,
                 (await caller.TryAsync($"enqueue {receipt}", () => queue.EnqueueAsync(receipt))).Error);
-        if (await caller.TryAsync("take", () => queue.TryTakeAsync(Hold), Locks.IsLost) is not { Value: { } job })
+        if (await caller.TryAsync("take", () => queue.TryTakeAsync(Locks.Options), Locks.IsLost)
+            is not { Value: { } job })
             return;
         if (World.Random.Chance(80)) await caller.DoAsync("complete", () => CompleteAsync(job), Locks.IsLost);
         else if (World.Random.Chance(50)) await caller.DoAsync("fail", () => job.FailAsync("again"), Locks.IsLost);
@@ -30,7 +28,7 @@ internal sealed class Queues(StackWorld world) : Workload(world)
     {
         for (var queue = QueueOf(client); await queue.CountAsync() > 0;)
         {
-            await using var job = await queue.TryTakeAsync(Hold);
+            await using var job = await queue.TryTakeAsync(Locks.Options);
             await (job is null ? World.PassAsync(0.5) : CompleteAsync(job));
         }
         await _receipts.CheckAsync(client);

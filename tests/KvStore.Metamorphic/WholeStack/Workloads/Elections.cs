@@ -1,0 +1,38 @@
+using KvStore.Client;
+using KvStore.Client.Locks;
+using KvStore.Metamorphic.WholeStack.World;
+using KvStore.Simulation.Checks;
+
+namespace KvStore.Metamorphic.WholeStack.Workloads;
+
+/// <summary>Clients wait to be elected. Tokens must grow, and nobody may see an earlier leader or value.</summary>
+internal sealed class Elections(StackWorld world) : Workload(world)
+{
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(2);
+    private static readonly KvLockOptions Options = Locks.Options with { Wait = Wait };
+
+    private readonly LockCheck _check = new("president", world.Findings);
+
+    public override async Task StepAsync(Caller caller)
+    {
+        var (elections, before) = (caller.Client.Elections, _check.Newest);
+        if (await caller.Allowing(Wait).TryAsync("campaign", () => elections.CampaignAsync(_check.Lock, "old", Options),
+            error => error is KvTimeoutException || Locks.IsLost(error)) is not { Value: { } won })
+            return;
+        _check.Acquired(before, won.FencingToken);
+        var proclaimed = await caller.DoAsync("proclaim", () => won.ProclaimAsync("new"), Locks.IsLost);
+        await World.PassUpToAsync(0.5);
+        if (await caller.TryAsync("leader", () => elections.LeaderAsync(_check.Lock)) is { Value: { } leader })
+            Require(leader.FencingToken > won.FencingToken
+                || (leader.FencingToken == won.FencingToken && (!proclaimed.IsDone || leader.Value == "new")),
+                () => $"the leader is {leader} after the election of token {won.FencingToken}");
+        await caller.DoAsync("resign", () => won.DisposeAsync().AsTask());
+    }
+
+    public override async Task FinishAsync(KvClient client)
+    {
+        // This times out if an abandoned campaign has kept the leadership.
+        await using var won =
+            await client.Elections.CampaignAsync(_check.Lock, "", Options with { Wait = ProgressCheck.CallBound });
+    }
+}

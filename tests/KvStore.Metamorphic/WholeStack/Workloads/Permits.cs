@@ -1,0 +1,31 @@
+using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
+using KvStore.Metamorphic.WholeStack.World;
+
+namespace KvStore.Metamorphic.WholeStack.Workloads;
+
+/// <summary>Neither a semaphore nor a rate limiter may grant more than its permits.</summary>
+internal sealed class Permits(StackWorld world) : Workload(world)
+{
+    private const int HoldersMax = 2, GrantsMax = 40;
+
+    private readonly List<KvLock> _held = [];
+    private int _grants;
+
+    public override async Task StepAsync(Caller caller)
+    {
+        var limiter = new KvRateLimiter(caller.Client, "calls", GrantsMax, window: TimeSpan.FromHours(1));
+        if (await caller.TryAsync("limit", () => limiter.TryAcquireAsync()) is { Value.Granted: true })
+            Require(++_grants <= GrantsMax, () => $"the rate limiter has granted {_grants} permits");
+        var semaphore = new KvSemaphore(caller.Client, "slots", HoldersMax);
+        if (await caller.TryAsync("enter", () => semaphore.TryAcquireAsync(Locks.Options), Locks.IsLost)
+            is not { Value: { } permit })
+            return;
+        _held.Add(permit);
+        Require(_held.Count(each => each.SafeFor > TimeSpan.Zero) <= HoldersMax,
+            () => $"the semaphore has {_held.Count} holders");
+        await World.PassUpToAsync(1.5);
+        _held.Remove(permit);
+        await caller.DoAsync("leave", () => permit.DisposeAsync().AsTask());
+    }
+}

@@ -1,0 +1,25 @@
+using KvStore.Client;
+using KvStore.Client.Recipes;
+using KvStore.Metamorphic.WholeStack.World;
+
+namespace KvStore.Metamorphic.WholeStack.Workloads;
+
+/// <summary>Short-lived generators take over two worker numbers from each other. No id may repeat.</summary>
+internal sealed class UniqueIds(StackWorld world) : Workload(world)
+{
+    private readonly HashSet<long> _ids = [];
+
+    public override async Task StepAsync(Caller caller)
+    {
+        var generator = new KvUniqueIds(caller.Client, "orders", workers: 2, Locks.Options);
+        do
+        {
+            var next = await caller.TryAsync("next id", () => generator.NextAsync().AsTask(),
+                error => error is KvResourceExhaustedException);
+            Require(!next.IsDone || _ids.Add(next.Value), () => $"the id {next.Value} has been returned twice");
+            await World.PassUpToAsync(0.5);
+        }
+        while (World.Random.Chance(60));
+        await caller.DoAsync("close the generator", () => generator.DisposeAsync().AsTask());
+    }
+}
