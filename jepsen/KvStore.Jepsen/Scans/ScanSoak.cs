@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using KvStore.Client;
 using KvStore.Jepsen.Processes;
 
@@ -36,6 +37,9 @@ internal static class ScanSoak
             await ProcessCluster.StartAsync(new() { Server = server, Directory = directory }, cancellationToken);
         await using var client =
             KvClient.Create(cluster.Endpoints, new KvClientOptions { Timeout = TimeSpan.FromSeconds(60) });
+        using var bystander = new Bystander(cluster.Endpoints);
+        // The first calls also connect and compile their code.
+        await bystander.MeasureLongestCallAsync(during: () => Task.CompletedTask);
         var failures = 0;
         foreach (var values in parsed.GetValue(ValuesOption)!.Split(','))
         {
@@ -43,7 +47,7 @@ internal static class ScanSoak
                 parsed.GetValue(MegabytesOption));
             foreach (var api in apis)
             {
-                var result = await MeasureAsync(cluster, client, data, api, parsed.GetValue(TimeOption),
+                var result = await MeasureAsync(cluster, bystander, data, api, parsed.GetValue(TimeOption),
                     cancellationToken);
                 output.WriteLine($"{values,-5} {api,-7} {result}{(result.MeetsTarget ? "" : " FAILED")}");
                 if (!result.MeetsTarget) failures++;
@@ -57,25 +61,37 @@ internal static class ScanSoak
         return failures > 0 ? 1 : 0;
     }
 
-    private static async Task<ScanResult> MeasureAsync(ProcessCluster cluster, KvClient client, ScannedData data,
+    private static async Task<ScanResult> MeasureAsync(ProcessCluster cluster, Bystander bystander, ScannedData data,
         string api, TimeSpan time, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var observer = new Bystander(cluster, client);
-        var before = await observer.ReadCountersAsync(cancellationToken);
+        var before = await ReadCountersAsync(cluster, cancellationToken);
         // Two thirds of the readers call a node that must forward their requests. Every tenth reader is slow.
         var readers = Enumerable.Range(0, Readers)
             .Select(i => new LargeReader(cluster.Endpoints[i % cluster.Nodes.Count], data, isSlow: i % 10 == 9))
             .ToList();
         stop.CancelAfter(time);
-        var pause = observer.MeasureLongestCallAsync(stop.Token);
-        await Task.WhenAll(readers.Select(reader => Task.Run(() => reader.RunAsync(api, stop.Token))));
-        var longest = await pause;
+        var longest = await bystander.MeasureLongestCallAsync(
+            during: () => Task.WhenAll(readers.Select(reader => Task.Run(() => reader.RunAsync(api, stop.Token)))));
         cancellationToken.ThrowIfCancellationRequested();
-        var after = await observer.ReadCountersAsync(cancellationToken);
+        var after = await ReadCountersAsync(cluster, cancellationToken);
         return new ScanResult(readers.Sum(reader => reader.Bytes) / time.TotalSeconds, longest,
             after.Elections - before.Elections, after.CollectionSeconds - before.CollectionSeconds,
             cluster.Nodes.Max(node => node.PeakResidentBytes),
             [.. readers.SelectMany(reader => reader.Errors)]);
+    }
+
+    private static async Task<(double Elections, double CollectionSeconds)> ReadCountersAsync(ProcessCluster cluster,
+        CancellationToken cancellationToken)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var pages = await Task.WhenAll(cluster.Nodes.Select(node =>
+            http.GetStringAsync(new Uri($"http://{node.Ports.Host}:{node.Ports.Http}/metrics"), cancellationToken)));
+        return (Sum("kvstore_elections_won_total{"), Sum("kvstore_stall_seconds_total{cause=\"garbage_collection\""));
+
+        double Sum(string series) => pages.SelectMany(page => page.Split('\n'))
+            .Where(line => line.StartsWith(series, StringComparison.Ordinal))
+            .Select(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture))
+            .DefaultIfEmpty(double.NaN).Sum();
     }
 }

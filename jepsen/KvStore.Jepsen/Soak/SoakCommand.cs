@@ -28,6 +28,7 @@ internal static class SoakCommand
         ["ageing", .. var options] => AgeingSoak.RunAsync(options, output, cancellationToken),
         ["requests", .. var options] => RequestSoak.RunAsync(options, output, cancellationToken),
         ["scans", .. var options] => ScanSoak.RunAsync(options, output, cancellationToken),
+        [Bystander.Command, .. var endpoints] => Bystander.RunAsync(endpoints, output),
         _ => MatrixSoak.RunAsync(rest, output, cancellationToken),
     };
 }
