@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using KvStore.Etcd.V3;
 using KvStore.Protocol.Wire;
 
 namespace KvStore.Etcd.Json;
@@ -14,7 +16,15 @@ namespace KvStore.Etcd.Json;
 internal static class ProtobufToJson
 {
     public static void Write(Utf8JsonWriter json, IMessage message) =>
-        WriteObject(json, message.ToByteArray(), message.Descriptor);
+        WriteObject(json, Serialize(message), message.Descriptor);
+
+    private static ReadOnlySpan<byte> Serialize(IMessage message)
+    {
+        if (message is not RangeResponse { IsPacked: true } list) return message.ToByteArray();
+        var wire = new ArrayBufferWriter<byte>(message.CalculateSize());
+        list.WritePacked(wire);
+        return wire.WrittenSpan;
+    }
 
     /// <summary>
     /// Writes one message as a JSON object. It relies on the generated serializer, which writes the items of a repeated

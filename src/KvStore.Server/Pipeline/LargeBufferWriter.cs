@@ -1,6 +1,7 @@
 using System.Buffers;
 using Google.Protobuf;
 using Grpc.Core;
+using KvStore.Etcd.V3;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Pipeline;
@@ -25,7 +26,8 @@ internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messag
         try
         {
             var writer = context.GetBufferWriter();
-            message.WriteTo(size <= BlockBytes ? writer : new LargeBufferWriter(writer, size));
+            if (message is RangeResponse { IsPacked: true } list) list.WritePacked(new LargeBufferWriter(writer, size));
+            else message.WriteTo(size <= BlockBytes ? writer : new LargeBufferWriter(writer, size));
             context.Complete();
             return size;
         }

@@ -1,6 +1,8 @@
+using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Client;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.Etcd.Data;
 
@@ -32,6 +34,31 @@ public sealed class EtcdReadTests
                 Assert.Equal((whole.Header.Revision, whole.Count, whole.More),
                     (parts[^1].Header.Revision, parts[^1].Count, parts[^1].More));
             }
+        }
+    }
+
+    /// <summary>The list has two pages, of which the first is packed. One node relays it.</summary>
+    [Fact]
+    public async Task A_packed_list_is_complete_in_gRPC_and_JSON_on_every_node()
+    {
+        await using var cluster = await SomeNodes.StartAsync(count: 2, replicas: 1);
+        await using var client = KvClient.Create(cluster.Endpoints, new() { Timeout = Patiently.Limit });
+        var names = Enumerable.Range(0, 15_001).Select(i => $"k{i:D5}").ToList();
+        await client.Keyspace("etcd").LoadAsync([.. names.Select(name => new KvLoadEntry(name, new byte[450]))]);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        foreach (var endpoint in cluster.Endpoints)
+        {
+            using var channel = GrpcChannel.ForAddress(endpoint, new() { MaxReceiveMessageSize = null });
+            var list = await new KV.KVClient(channel).RangeAsync(new(All) { Limit = 15_000 });
+            Assert.Equal(names[..^1], list.Kvs.Select(entry => entry.Key.ToStringUtf8()));
+            Assert.Equal((15_001, true), (list.Count, list.More));
+
+            using var body = new StringContent("""{"key":"YQ==","range_end":"eg==","limit":15000}""");
+            using var response = await http.PostAsync(new Uri(new Uri(endpoint), "/v3/kv/range"), body);
+            var json = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsObject();
+            Assert.Equal(["header", "kvs", "more", "count"], json.Select(member => member.Key));
+            Assert.Equal(list.Kvs.Select(entry => entry.Key.ToBase64()),
+                json["kvs"]!.AsArray().Select(entry => (string?)entry!["key"]));
         }
     }
 

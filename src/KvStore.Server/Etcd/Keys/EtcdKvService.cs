@@ -40,7 +40,7 @@ internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces,
         var keyspace = keyspaces.Of(context);
         request.Serializable = request.Serializable && acknowledged.AreApplied(keyspace, context);
         return RangeTranslation.IntervalOf(request).HasEnd
-            ? ListAsync(keyspace, request, context) : _ranges.GetAsync(keyspace, request, context);
+            ? _ranges.ListAsync(keyspace, request, context) : _ranges.GetAsync(keyspace, request, context);
     }
 
     public async Task RangeStream(RangeRequest request,
@@ -139,9 +139,6 @@ internal sealed class EtcdKvService(NestedCalls native, EtcdKeyspaces keyspaces,
         response.Header = headers.Of(keyspace, (long)result.Revision);
         return response;
     }
-
-    private Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, RequestContext context) =>
-        ResponseSizeTracker.BuildAsync(context, size => _ranges.ReadAsync(keyspace, request, size, context));
 
     private Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, RequestContext context) =>
         ResponseSizeTracker.BuildAsync(context, size => ReadAsync(keyspace, request, size, context));

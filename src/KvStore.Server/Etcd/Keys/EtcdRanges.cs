@@ -25,7 +25,10 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// With more concurrent lists, a new list begins with a small page, because it drops that page if it proves to be
     /// large and has to wait.
     /// </summary>
-    private const int ListsWithLargeStartMax = 8;
+    private const int ListsWithLargeStartMax = 4;
+    private const uint CrowdedPageBytes = 256 << 10;
+    /// <summary>A top-level response is packed whenever it has more entries than this as objects.</summary>
+    private const int UnpackedEntriesMax = 10_000;
 
     private readonly UnaryHandler<Native.GetRequest, Native.GetResponse> _get =
         native.Unary<Native.GetRequest, Native.GetResponse>();
@@ -33,9 +36,14 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         native.Unary<Native.ScanRequest, Native.ScanResponse>();
     private int _lists;
 
+    /// <summary>Reads the whole response to a call. If it is long, it is packed, and can only be sent.</summary>
+    public Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, RequestContext context) =>
+        ResponseSizeTracker.BuildAsync(context,
+            size => ReadAsync(keyspace, request, size, context, UnpackedEntriesMax));
+
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
     public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
-        RequestContext context)
+        RequestContext context, int unpackedMax = int.MaxValue)
     {
         if (!RangeTranslation.IntervalOf(request).HasEnd)
         {
@@ -49,8 +57,8 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             try
             {
                 var isCrowded = lists > ListsWithLargeStartMax || context.Memory.Budget?.Reads.Lists.Waiting > 0;
-                return await JoinPagesAsync(keyspace, request, size,
-                    isCrowded && !size.HasPermit ? PartBytes : JoinedPageBytes, context).ConfigureAwait(false);
+                return await JoinPagesAsync(keyspace, request, size, unpackedMax,
+                    isCrowded && !size.HasPermit ? CrowdedPageBytes : JoinedPageBytes, context).ConfigureAwait(false);
             }
             catch (Exception e) when (request.Revision <= 0 && IsCompacted(e))
             {
@@ -91,7 +99,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
 
     private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        ResponseSizeTracker size, uint firstPageBytes, RequestContext context)
+        ResponseSizeTracker size, int unpackedMax, uint firstPageBytes, RequestContext context)
     {
         RangeResponse? joined = null;
         await foreach (var (part, keysLeft) in
@@ -101,6 +109,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             size.Add(bytes, joined is null ? keysLeft * (bytes / Math.Max(1, part.Kvs.Count)) : 0);
             if (joined is null) joined = part;
             else joined.MergeFrom(part);
+            if (keysLeft > 0 && joined.Kvs.Count > unpackedMax) joined.Pack();
         }
         return joined!;
     }
