@@ -79,11 +79,25 @@ public sealed class AddressRotationTests
         Assert.Null(await read);
     }
 
+    [Theory]
+    [InlineData("OpenSession")]
+    [InlineData("Scan")]
+    public async Task Later_calls_avoid_the_node_that_was_unavailable_for(string method)
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        await using var client = await ConnectAsync(cluster, new(), new() { Timeout = Patiently.Limit }, method);
+
+        if (method == "Scan") await client.CountAsync(KvRange.Prefix("a"));
+        else await client.PutAsync("a", "1");
+
+        Assert.All(cluster.Nodes, _ => Assert.Equal(cluster.Addresses[1], client.Dispatcher.Topology.Candidates()[^1]));
+    }
+
     private static async Task<KvClient> ConnectAsync(FakeCluster cluster, ConcurrentQueue<(string, string)> calls,
-        KvClientOptions options)
+        KvClientOptions options, string? refusedOnce = null)
     {
         var client = new KvClient([cluster.Addresses[1]], options,
-            url => new InterceptedChannel(url, new Recorder(new Uri(url).Authority, calls)));
+            url => new InterceptedChannel(url, new Recorder(new Uri(url).Authority, calls, refusedOnce)));
         // Otherwise a slow first response would mark a node as failing, and these channels never clear that mark.
         foreach (var node in cluster.Addresses.Values)
             client.Dispatcher.Connections.To(node).Reachability.MarkAnswered();
@@ -91,14 +105,18 @@ public sealed class AddressRotationTests
         return client;
     }
 
-    private sealed class Recorder(string address, ConcurrentQueue<(string, string)> calls) : Interceptor
+    private sealed class Recorder(string address, ConcurrentQueue<(string, string)> calls, string? refusedOnce)
+        : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
+            var isRefused = context.Method.Name == refusedOnce && !calls.Contains((address, refusedOnce));
             calls.Enqueue((address, context.Method.Name));
-            return continuation(request, context);
+            return !isRefused ? continuation(request, context)
+                : new(Task.FromException<TResponse>(new RpcException(new(StatusCode.Unavailable, "no leader"))),
+                    Task.FromResult(Metadata.Empty), () => default, () => [], () => { });
         }
     }
 }

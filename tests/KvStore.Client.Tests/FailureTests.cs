@@ -148,6 +148,22 @@ public sealed class FailureTests
         Assert.Equal(1, (await increment.WaitAsync(TimeLimit)).Value);
     }
 
+    [Fact]
+    public async Task A_leader_that_hangs_is_left_when_the_keyspace_has_been_dropped()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var (clock, attempt) = (new ClientClock(), TimeSpan.FromMinutes(1));
+        await using var client = await cluster.ConnectAsync(KvTransport.Session,
+            o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (clock, attempt, LongTimeout));
+        cluster.Node(1).Next(Fate.Silence);
+        var read = client.GetAsync("a").AsTask();
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
+        foreach (var range in cluster.State.Ranges) range.Keyspace = "other";
+        cluster.State.MapRevision++;
+        clock.Advance(attempt * 4);
+        await Assert.ThrowsAsync<KvNotFoundException>(() => read.WaitAsync(TimeLimit));
+    }
+
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]

@@ -183,14 +183,15 @@ internal sealed class Dispatcher
         Finish(operation, phase, static (o, p) => FailureTranslation.Expired(o, p));
 
     /// <summary>
-    /// Whether the current cluster map routes the operation to a different connection. Also starts a refresh of the
-    /// map, and a check of the unresponsive node.
+    /// Whether the current cluster map routes the operation to a different connection, or has lost its keyspace. Also
+    /// starts a refresh of the map, and a check of the unresponsive node.
     /// </summary>
     public bool IsRoutedElsewhere(Operation operation, NodeConnection connection)
     {
         _ = Topology.RefreshAsync();
         _ = connection.Stalls?.CheckAsync();
-        return Locate(operation, operation.Attempts + 1) is { } place && !ReferenceEquals(place.Connection, connection);
+        return Locate(operation, operation.Attempts + 1) is { } place
+            ? !ReferenceEquals(place.Connection, connection) : !Topology.Current.HasKeyspace(operation.Keyspace);
     }
 
     /// <summary> Retries or fails an operation after a failed attempt. Takes ownership of the operation. </summary>

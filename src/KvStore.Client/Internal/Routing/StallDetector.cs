@@ -67,6 +67,9 @@ internal sealed class StallDetector(NodeConnection connection, Dispatcher dispat
             await CompletesAsync(response, Interval).ConfigureAwait(false);
             throw new RpcException(new Status(StatusCode.Unavailable, "the node has stopped responding"));
         }
+        // An isolated node answers probes, so only its failures make later calls prefer other nodes.
+        if (response.Exception?.InnerException is RpcException { StatusCode: not StatusCode.Cancelled } failure)
+            connection.Reachability.AttemptFailed(FailureReader.Read(failure, connection.Address));
         return await response.ConfigureAwait(false);
     }
 
