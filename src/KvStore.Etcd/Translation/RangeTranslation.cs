@@ -33,9 +33,8 @@ internal static class RangeTranslation
         };
         if (scan.CountOnly) return scan;
         (scan.Limit, scan.KeysOnly) = (LimitOf(request), request.KeysOnly);
-        // Request a separate count only with a limit or a filter. Otherwise the result has all keys, so its length is
-        // the count.
-        scan.TotalCount = request.Limit > 0 || HasFilter(request);
+        // The count also predicts the size of a long list. It costs nothing if the first page has all keys.
+        scan.TotalCount = true;
         (scan.SortBy, scan.Descending) = OrderOf(request);
         (scan.MinModRevision, scan.MaxModRevision) = (Positive(request.MinModRevision), (ulong)request.MaxModRevision);
         (scan.MinCreateRevision, scan.MaxCreateRevision) =

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
+using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.Etcd.Data;
 
@@ -36,6 +37,10 @@ public sealed class EtcdReadTests
             }
         }
     }
+
+    [Fact]
+    public void A_list_without_a_limit_requests_the_count_that_predicts_its_size() =>
+        Assert.True(RangeTranslation.ToScan(All, "etcd").TotalCount);
 
     /// <summary>The list has two pages, of which the first is packed. One node relays it.</summary>
     [Fact]
