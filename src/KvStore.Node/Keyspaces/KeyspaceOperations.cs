@@ -166,6 +166,24 @@ public sealed class KeyspaceOperations
             : throw new NodeException(OutdatedMap);
     }
 
+    /// <summary>
+    /// Updates this node's map before a change is checked against it. A node that has just restarted, or gained or lost
+    /// the leadership, would otherwise deny what exists. Early cluster versions lack the query for this.
+    /// </summary>
+    /// <exception cref="NodeException">The map has not arrived in time. Another node may have it.</exception>
+    internal async Task CatchUpAsync()
+    {
+        try
+        {
+            if (_replicas.View.Map?.Supports(ClusterFeature.Keyspaces) == true)
+                await ReadMapAsync(_time.Now + NodeTimeout);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.DeadlineExceeded)
+        {
+            throw new NodeException(OutdatedMap);
+        }
+    }
+
     /// <summary>Finds a keyspace that the call has just created or changed.</summary>
     private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
         Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)

@@ -49,13 +49,20 @@ internal sealed class ForwardingStage(KvNode node, Router router, EtcdRelay etcd
         try
         {
             return await router.ServeAsync<GroupId, TRequest, TResponse>(call.Context, call.Request!,
-                new() { Method = method }, static () => GroupId.Meta, static group => group, _ => next(call)!)
+                new() { Method = method }, static () => GroupId.Meta, static group => group, _ => ServeHereAsync()!)
                 .ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented
             && method.ServedBy == ServedBy.MembershipLeader)
         {
             throw new NodeException(EarlierLeader);
+        }
+
+        async Task<TResponse?> ServeHereAsync()
+        {
+            if (method.EffectOf(call.Request!) != CallEffect.Reads)
+                await node.Keyspaces.CatchUpAsync().ConfigureAwait(false);
+            return await next(call).ConfigureAwait(false);
         }
     }
 

@@ -103,8 +103,13 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     {
         var id = requestId != 0 ? requestId : (ulong)Ambient.Random.NextInt64(1, long.MaxValue);
         return router.ServeAsync(context, request, default, () => ranges.Map,
-            map => FindRequest(map, id)?.SourceGroup ?? GroupId.Meta,
-            map => FindRequest(map, id) is { } begun ? AwaitAsync(context, begun.Id) : begin(map, id));
+            map => FindRequest(map, id)?.SourceGroup ?? GroupId.Meta, async known =>
+            {
+                if (FindRequest(known, id) is null) await node.Keyspaces.CatchUpAsync().ConfigureAwait(false);
+                var map = ranges.Map;
+                return await (FindRequest(map, id) is { } begun ? AwaitAsync(context, begun.Id) : begin(map, id))
+                    .ConfigureAwait(false);
+            });
     }
 
     private async Task<HandOffResponse> BeginAsync(RequestContext context, Commands.ChangeClusterMap begin)

@@ -34,6 +34,25 @@ public sealed class SnapshotBackupTests
     }
 
     [Scenario]
+    public void A_former_leader_does_not_deny_a_new_keyspace_to_a_forwarded_change()
+    {
+        using var scene = new BackupScene(1, nodes: 3);
+        var (connection, cutOff) = (scene.Cluster.Connection, scene.World.Nodes[2].Id);
+        scene.World.Network.Isolate(cutOff, scene.World.Nodes.Select(node => node.Id).Except([cutOff]));
+        scene.Pass(5);
+        scene.Cluster.Call(client => client.Keyspaces.CreateAsync("new"));
+        var (channel, forwarded) = (connection.ChannelTo(cutOff), new Metadata { { "kvstore-forwarded", "1" } });
+
+        AssertUnavailable(() =>
+            new Protocol.V1.Keyspaces.KeyspacesClient(channel).DropAsync(new() { Name = "new" }, forwarded));
+        AssertUnavailable(() => new Protocol.V1.Ranges.RangesClient(channel)
+            .SplitAsync(new() { Keyspace = "new", Key = Google.Protobuf.ByteString.CopyFromUtf8("k") }, forwarded));
+
+        void AssertUnavailable<T>(Func<AsyncUnaryCall<T>> call) => Assert.Equal(StatusCode.Unavailable,
+            Assert.Throws<RpcException>(() => connection.Run(() => call().ResponseAsync)).StatusCode);
+    }
+
+    [Scenario]
     public void A_group_whose_lease_table_is_full_is_saved_with_its_newest_lease_id()
     {
         using var scene = new BackupScene(1);
