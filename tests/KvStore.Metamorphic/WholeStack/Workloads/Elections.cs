@@ -5,7 +5,7 @@ using KvStore.Simulation.Checks;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
-/// <summary>Clients wait to be elected. Tokens must grow, and nobody may see an earlier leader or value.</summary>
+/// <summary>Clients wait to be elected. Tokens must grow, and a leader stays while its lease is safe.</summary>
 internal sealed class Elections(StackWorld world) : Workload(world)
 {
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(2);
@@ -22,9 +22,9 @@ internal sealed class Elections(StackWorld world) : Workload(world)
         _check.Acquired(before, won.FencingToken);
         var proclaimed = await caller.DoAsync("proclaim", () => won.ProclaimAsync("new"), Locks.IsLost);
         await World.PassUpToAsync(0.5);
-        if (await caller.TryAsync("leader", () => elections.LeaderAsync(_check.Lock)) is { Value: { } leader })
-            Require(leader.FencingToken > won.FencingToken
-                || (leader.FencingToken == won.FencingToken && (!proclaimed.IsDone || leader.Value == "new")),
+        if (await caller.TryAsync("leader", () => elections.LeaderAsync(_check.Lock)) is (var leader, null, _, _))
+            Require(leader?.FencingToken == won.FencingToken ? !proclaimed.IsDone || leader.Value == "new"
+                    : won.SafeFor <= TimeSpan.Zero && !(leader?.FencingToken < won.FencingToken),
                 () => $"the leader is {leader} after the election of token {won.FencingToken}");
         await caller.DoAsync("resign", () => won.DisposeAsync().AsTask());
     }

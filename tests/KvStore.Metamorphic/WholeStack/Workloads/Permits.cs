@@ -1,3 +1,4 @@
+using KvStore.Client;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Metamorphic.WholeStack.World;
@@ -7,7 +8,7 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 /// <summary>Neither a semaphore nor a rate limiter may grant more than its permits.</summary>
 internal sealed class Permits(StackWorld world) : Workload(world)
 {
-    private const int HoldersMax = 2, GrantsMax = 40;
+    private const int HoldersMax = 2, GrantsMax = 20;
 
     private readonly List<KvLock> _held = [];
     private int _grants;
@@ -27,5 +28,14 @@ internal sealed class Permits(StackWorld world) : Workload(world)
         await World.PassUpToAsync(1.5);
         _held.Remove(permit);
         await caller.DoAsync("leave", () => permit.DisposeAsync().AsTask());
+    }
+
+    public override async Task FinishAsync(KvClient client)
+    {
+        Require(_grants > 0, () => "the rate limiter has granted nothing");
+        // This times out if a permit has leaked.
+        var semaphore = new KvSemaphore(client, "slots", HoldersMax);
+        await using var first = await semaphore.AcquireAsync(new() { Wait = ProgressCheck.CallBound });
+        await using var second = await semaphore.AcquireAsync(new() { Wait = ProgressCheck.CallBound });
     }
 }

@@ -22,4 +22,10 @@ internal sealed class UniqueIds(StackWorld world) : Workload(world)
         while (World.Random.Chance(60));
         await caller.DoAsync("close the generator", () => generator.DisposeAsync().AsTask());
     }
+
+    public override Task FinishAsync(KvClient client)
+    {
+        Require(_ids.Count > 0, () => "no generator has returned an id");
+        return Task.CompletedTask;
+    }
 }
