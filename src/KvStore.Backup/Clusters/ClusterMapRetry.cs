@@ -41,14 +41,22 @@ internal static class ClusterMapRetry
             {
                 return await step(map).ConfigureAwait(false);
             }
-            catch (KvException) when (attempt < AttemptsMax && map.Keyspaces.Any(each => each.Created is not null))
+            catch (KvException e) when (attempt < AttemptsMax && map.Keyspaces.Any(each => each.Created is not null))
             {
                 var before = map;
-                map = await NewestAsync(cluster, cancellationToken).ConfigureAwait(false);
+                map = await AfterAsync(e, cluster, cancellationToken).ConfigureAwait(false);
                 if (LiveIds(before).IsSubsetOf(LiveIds(map))) throw;
             }
         }
     }
+
+    /// <summary>
+    /// Returns a map that may explain a failure. A missing keyspace would end the whole backup, so that failure needs
+    /// the current map. Other failures must not wait for a quorum of the meta group.
+    /// </summary>
+    public static Task<KvClusterMap> AfterAsync(KvException? failure, IBackupCluster cluster,
+        CancellationToken cancellationToken) => failure is KvNotFoundException
+        ? cluster.CurrentMapAsync(cancellationToken) : NewestAsync(cluster, cancellationToken);
 
     /// <summary>Asks every node for the map, because that of any single one may be outdated.</summary>
     public static async Task<KvClusterMap> NewestAsync(IBackupCluster cluster, CancellationToken cancellationToken)

@@ -19,11 +19,11 @@ internal sealed class KeyspaceDrops
     /// <summary>Whether the keyspace that had this name in the first map is known to have been dropped.</summary>
     public bool Contains(string keyspace) => LiveId(_first, keyspace) != LiveId(_newest, keyspace);
 
-    /// <summary>Learns of new drops.</summary>
-    public async Task RefreshAsync(CancellationToken cancellationToken)
+    /// <summary>Learns of new drops, which may explain a failure.</summary>
+    public async Task RefreshAsync(KvException? failure, CancellationToken cancellationToken)
     {
         if (_first.DroppedKeyspaces.Count == 0 && _first.Keyspaces.All(keyspace => keyspace.Created is null)) return;
-        var map = await ClusterMapRetry.NewestAsync(_cluster, cancellationToken).ConfigureAwait(false);
+        var map = await ClusterMapRetry.AfterAsync(failure, _cluster, cancellationToken).ConfigureAwait(false);
         lock (_gate)
             if (map.Revision > _newest.Revision) _newest = map;
     }
@@ -71,9 +71,9 @@ internal sealed class KeyspaceDrops
             await step().ConfigureAwait(false);
             return true;
         }
-        catch (KvException)
+        catch (KvException e)
         {
-            if (!isGone()) await RefreshAsync(cancellationToken).ConfigureAwait(false);
+            if (!isGone()) await RefreshAsync(e, cancellationToken).ConfigureAwait(false);
             if (!isGone()) throw;
             return false;
         }

@@ -156,7 +156,7 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
                 is not { } obstacle)
                 continue;
             // A drop that the map does not show yet is no gap. The resumed log records it.
-            await drops.RefreshAsync(cancellationToken).ConfigureAwait(false);
+            await drops.RefreshAsync(failure: null, cancellationToken).ConfigureAwait(false);
             if (!drops.Contains(range.Keyspace)) return obstacle;
         }
         return null;

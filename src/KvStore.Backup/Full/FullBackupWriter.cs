@@ -195,7 +195,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     private async Task OmitDroppedAsync(PendingBackup backup, KeyspaceDrops drops, KvSnapshotHold hold,
         CancellationToken cancellationToken)
     {
-        await drops.RefreshAsync(cancellationToken).ConfigureAwait(false);
+        await drops.RefreshAsync(failure: null, cancellationToken).ConfigureAwait(false);
         if (backup.Manifest.Keyspaces.Where(drops.Contains).ToList() is not [_, ..] dropped) return;
         notices.Warn($"the backup leaves out the keyspaces that were dropped meanwhile ({string.Join(',', dropped)})");
         backup.Omit(dropped);

@@ -38,8 +38,7 @@ public sealed class BackupLossTests
         using var scene = new BackupScene(1);
         scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
         scene.Save(5);
-        var old = Done(scene.Cluster.MapAsync(default));
-        scene.Cluster.EditMap = _ => old;
+        scene.Cluster.OutdatedMap = Done(scene.Cluster.MapAsync(default));
         scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
         if (isRestarted) scene.EndKvctl();
         scene.Save(5);
@@ -53,12 +52,24 @@ public sealed class BackupLossTests
     {
         using var scene = new BackupScene(1);
         scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
-        var old = Done(scene.Cluster.MapAsync(default));
-        scene.Cluster.EditMap = _ => old;
+        scene.Cluster.OutdatedMap = Done(scene.Cluster.MapAsync(default));
         scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
         scene.Save(5);
 
         scene.Check(scene.Covered.Single().Until);
+    }
+
+    [Scenario]
+    public void A_backup_learns_of_a_drop_although_only_a_lagging_node_answers_its_survey()
+    {
+        using var scene = new BackupScene(1);
+        scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
+        var old = scene.Cluster.OutdatedMap = Done(scene.Cluster.MapAsync(default));
+        scene.Cluster.NewerClusterVersion = old.ClusterVersion;
+        scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
+        var drops = new Backup.Clusters.KeyspaceDrops(scene.Cluster, old);
+
+        Assert.False(Done(drops.TryAsync("brief", () => throw new Client.KvNotFoundException("dropped"), default)));
     }
 
     [Scenario]

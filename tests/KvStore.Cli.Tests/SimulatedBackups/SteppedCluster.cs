@@ -70,7 +70,11 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
 
     public void Dispose() => connection.Dispose();
 
-    public async Task<KvClusterMap> MapAsync(CancellationToken token) => Edit(await Read(() => _real.MapAsync(token)));
+    /// <summary>The map of a lagging node, which answers all requests that are not linearizable.</summary>
+    public KvClusterMap? OutdatedMap { get; set; }
+
+    public async Task<KvClusterMap> MapAsync(CancellationToken token) =>
+        OutdatedMap ?? Edit(await Read(() => _real.MapAsync(token)));
 
     public async Task<KvClusterMap> CurrentMapAsync(CancellationToken token) =>
         Edit(await Read(() => _real.CurrentMapAsync(token)));
