@@ -11,11 +11,15 @@ namespace KvStore.Server.Memory;
 internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, CancellationToken cancellationToken)
     : IReadPacer, IDisposable
 {
-    /// <summary>After this many bytes, the read lets the work that is queued in the thread pool run.</summary>
-    private const int SliceBytes = 1 << 20;
+    /// <summary>
+    /// After this many bytes, the read lets the work that is queued in the thread pool run. Reads may occupy all of its
+    /// threads, so a small call waits for one slice at each of its steps.
+    /// </summary>
+    private const int SliceBytes = LargeReads.SmallBytesMax;
+    private const int SearchMarginBytes = 1 << 20;
 
     private (ReadLimiter Limiter, ReadLimiter.Permit Permit)? _held;
-    private long _bytes, _sliceEnd = LargeReads.SmallBytesMax;
+    private long _bytes, _sliceEnd = SliceBytes;
     private CancellationTokenSource? _expiry;
 
     /// <summary>
@@ -30,7 +34,7 @@ internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, Can
     public ValueTask AdvanceAsync(long bytes)
     {
         // A single record may exceed a page, so only the earlier steps can make the read a search.
-        var isSearch = _bytes > pageBytes + SliceBytes;
+        var isSearch = _bytes > pageBytes + SearchMarginBytes;
         return (_bytes += bytes) <= _sliceEnd ? default : PauseAsync(isSearch ? reads.Searches : reads.Pages);
     }
 

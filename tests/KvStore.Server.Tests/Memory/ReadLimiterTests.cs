@@ -104,7 +104,7 @@ public sealed class ReadLimiterTests
     }
 
     [Fact]
-    public async Task A_running_read_stops_when_its_caller_has_left()
+    public async Task A_running_read_stops_after_a_short_slice_when_its_caller_has_left()
     {
         using var caller = new CancellationTokenSource();
         using var pacer = new ReadPacer(new(cores: 1, _time), Mebibyte, pageBytes: 6 * Mebibyte, caller.Token);
@@ -112,7 +112,7 @@ public sealed class ReadLimiterTests
 
         await caller.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pacer.AdvanceAsync(2 * Mebibyte).AsTask());
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pacer.AdvanceAsync(Mebibyte / 8).AsTask());
     }
 
     private Task<ReadLimiter.Permit> AcquireAsync(long cost) =>
