@@ -22,7 +22,7 @@ internal static class RangeTranslation
         Consistency = ConsistencyOf(request),
     };
 
-    /// <summary>Returns the request for the first page of an interval that is not empty.</summary>
+    /// <summary>Returns the first request for an interval that is not empty. The caller limits each page.</summary>
     public static Native.ScanRequest ToScan(RangeRequest request, string keyspace)
     {
         var scan = new Native.ScanRequest
@@ -32,7 +32,7 @@ internal static class RangeTranslation
             CountOnly = ReturnsNoKeys(request),
         };
         if (scan.CountOnly) return scan;
-        (scan.Limit, scan.KeysOnly) = (LimitOf(request), request.KeysOnly);
+        scan.KeysOnly = request.KeysOnly;
         // The count also predicts the size of a long list. It costs nothing if the first page has all keys.
         scan.TotalCount = true;
         (scan.SortBy, scan.Descending) = OrderOf(request);

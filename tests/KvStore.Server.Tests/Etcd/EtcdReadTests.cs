@@ -58,6 +58,10 @@ public sealed class EtcdReadTests
             Assert.Equal(names[..^1], list.Kvs.Select(entry => entry.Key.ToStringUtf8()));
             Assert.Equal((15_001, true), (list.Count, list.More));
 
+            using var stream = new KV.KVClient(channel).RangeStream(new(All) { Limit = 15_000, KeysOnly = true });
+            Assert.Equal([8_000, 7_000],
+                await stream.ResponseStream.ReadAllAsync().Select(part => part.RangeResponse.Kvs.Count).ToListAsync());
+
             using var body = new StringContent("""{"key":"YQ==","range_end":"eg==","limit":15000}""");
             using var response = await http.PostAsync(new Uri(new Uri(endpoint), "/v3/kv/range"), body);
             var json = JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsObject();

@@ -17,18 +17,19 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// </summary>
     private const int EntryOverheadBytes = 128;
     /// <summary>
-    /// The page sizes for a single response and for a streamed one. The first is large, because each page costs a round
-    /// trip to the leader.
-    /// </summary>
-    private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
-    /// <summary>
     /// With more concurrent lists, a new list begins with a small page, because it drops that page if it proves to be
     /// large and has to wait.
     /// </summary>
     private const int ListsWithLargeStartMax = 4;
-    private const uint CrowdedPageBytes = 256 << 10;
-    /// <summary>A top-level response is packed whenever it has more entries than this as objects.</summary>
-    private const int UnpackedEntriesMax = 10_000;
+    /// <summary>
+    /// The most entries of a page, and the number from which a top-level response is packed. A longer array would be on
+    /// the large object heap, and keep its entries alive until the next full garbage collection.
+    /// </summary>
+    private const int EntriesMax = 8_000;
+
+    /// <summary>The pages of a single response are large, because each costs a round trip to the leader.</summary>
+    private static readonly PageSize JoinedPage = new(6 << 20, EntriesMax), StreamedPage = new(1 << 20, EntriesMax),
+        CrowdedPage = new(1 << 20, 1_000);
 
     private readonly UnaryHandler<Native.GetRequest, Native.GetResponse> _get =
         native.Unary<Native.GetRequest, Native.GetResponse>();
@@ -38,12 +39,11 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
 
     /// <summary>Reads the whole response to a call. If it is long, it is packed, and can only be sent.</summary>
     public Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, RequestContext context) =>
-        ResponseSizeTracker.BuildAsync(context,
-            size => ReadAsync(keyspace, request, size, context, UnpackedEntriesMax));
+        ResponseSizeTracker.BuildAsync(context, size => ReadAsync(keyspace, request, size, context, packs: true));
 
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
     public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
-        RequestContext context, int unpackedMax = int.MaxValue)
+        RequestContext context, bool packs = false)
     {
         if (!RangeTranslation.IntervalOf(request).HasEnd)
         {
@@ -57,8 +57,8 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             try
             {
                 var isCrowded = lists > ListsWithLargeStartMax || context.Memory.Budget?.Reads.Lists.Waiting > 0;
-                return await JoinPagesAsync(keyspace, request, size, unpackedMax,
-                    isCrowded && !size.HasPermit ? CrowdedPageBytes : JoinedPageBytes, context).ConfigureAwait(false);
+                return await JoinPagesAsync(keyspace, request, size, packs,
+                    isCrowded && !size.HasPermit ? CrowdedPage : JoinedPage, context).ConfigureAwait(false);
             }
             catch (Exception e) when (request.Revision <= 0 && IsCompacted(e))
             {
@@ -81,7 +81,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
         else
             await foreach (var (part, _) in
-                PagesAsync(keyspace, request, PartBytes, PartBytes, context).ConfigureAwait(false))
+                PagesAsync(keyspace, request, StreamedPage, StreamedPage, context).ConfigureAwait(false))
                 yield return part;
     }
 
@@ -99,17 +99,17 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
 
     private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        ResponseSizeTracker size, int unpackedMax, uint firstPageBytes, RequestContext context)
+        ResponseSizeTracker size, bool packs, PageSize firstPage, RequestContext context)
     {
         RangeResponse? joined = null;
         await foreach (var (part, keysLeft) in
-            PagesAsync(keyspace, request, firstPageBytes, JoinedPageBytes, context).ConfigureAwait(false))
+            PagesAsync(keyspace, request, firstPage, JoinedPage, context).ConfigureAwait(false))
         {
             var bytes = SizeOf(part);
             size.Add(bytes, joined is null ? keysLeft * (bytes / Math.Max(1, part.Kvs.Count)) : 0);
             if (joined is null) joined = part;
             else joined.MergeFrom(part);
-            if (keysLeft > 0 && joined.Kvs.Count > unpackedMax) joined.Pack();
+            if (packs && keysLeft > 0 && joined.Kvs.Count >= EntriesMax) joined.Pack();
         }
         return joined!;
     }
@@ -119,10 +119,11 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// header, the count and <c>more</c>.
     /// </summary>
     private async IAsyncEnumerable<(RangeResponse Part, long KeysLeft)> PagesAsync(EtcdKeyspace keyspace,
-        RangeRequest request, uint firstPageBytes, uint pageBytes, RequestContext context)
+        RangeRequest request, PageSize firstPage, PageSize laterPages, RequestContext context)
     {
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
-        scan.PageBytes = firstPageBytes;
+        var limit = request.Limit > 0 ? request.Limit : long.MaxValue;
+        firstPage.ApplyTo(scan, limit);
         var page = await _scan(scan, context).ConfigureAwait(false);
         // Clients start watches from the header's revision, so it must be the revision that was read, unless the client
         // requested a specific revision.
@@ -133,17 +134,28 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             var part = new RangeResponse { Kvs = { Capacity = page.Kvs.Count } };
             foreach (var entry in page.Kvs) part.Kvs.Add(RangeTranslation.ToEtcd(entry));
             returned += page.Kvs.Count;
-            if (scan.CountOnly || page.Next.IsEmpty || (request.Limit > 0 && returned >= request.Limit))
+            if (scan.CountOnly || page.Next.IsEmpty || returned >= limit)
             {
                 part.Header = headers.Of(keyspace, (long)revision);
                 (part.More, part.Count) = (!scan.CountOnly && !page.Next.IsEmpty, Math.Max(count, returned));
                 yield return (part, 0);
                 yield break;
             }
-            yield return (part, Math.Max(0, (request.Limit > 0 ? Math.Min(request.Limit, count) : count) - returned));
-            (scan.Resume, scan.TotalCount, scan.PageBytes) = (page.Next, false, pageBytes);
-            if (request.Limit > 0) scan.Limit -= (uint)page.Kvs.Count;
+            yield return (part, Math.Max(0, Math.Min(limit, count) - returned));
+            (scan.Resume, scan.TotalCount) = (page.Next, false);
+            laterPages.ApplyTo(scan, limit - returned);
             page = await _scan(scan, context).ConfigureAwait(false);
+        }
+    }
+
+    private readonly record struct PageSize(uint Bytes, uint Entries)
+    {
+        public void ApplyTo(Native.ScanRequest scan, long entriesLeft)
+        {
+            if (scan.CountOnly) return;
+            // In any other order, each page examines the whole interval, so there must be few pages.
+            var entries = scan.SortBy == Native.SortTarget.Key ? Entries : int.MaxValue;
+            (scan.PageBytes, scan.Limit) = (Bytes, (uint)Math.Min(entries, entriesLeft));
         }
     }
 }
