@@ -7,15 +7,16 @@ namespace KvStore.Server.Memory;
 /// thread-safe.
 /// </summary>
 /// <param name="cost">The size by which the read is ranked among the waiting ones.</param>
-/// <param name="pageBytes">The size of a full page. A read that examines much more is a search.</param>
+/// <param name="pageBytes">The size of a full page.</param>
 internal sealed class ReadPacer(LargeReads reads, long cost, long pageBytes, CancellationToken cancellationToken)
     : IReadPacer, IDisposable
 {
     /// <summary>
-    /// After this many bytes, the read lets the work that is queued in the thread pool run. Reads may occupy all of its
-    /// threads, so a small call waits for one slice at each of its steps.
+    /// After this many bytes, the read lets the work that is queued in the thread pool run. Reads may occupy every
+    /// thread, so each step of a small call can wait for one slice.
     /// </summary>
     private const int SliceBytes = LargeReads.SmallBytesMax;
+    /// <summary>A read that has examined this much more than a page is a search.</summary>
     private const int SearchMarginBytes = 1 << 20;
 
     private (ReadLimiter Limiter, ReadLimiter.Permit Permit)? _held;

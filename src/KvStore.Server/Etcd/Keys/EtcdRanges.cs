@@ -22,14 +22,14 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
     /// </summary>
     private const int ListsWithLargeStartMax = 4;
     /// <summary>
-    /// The most entries of a page, and the number from which a top-level response is packed. A longer array would be on
-    /// the large object heap, and keep its entries alive until the next full garbage collection.
+    /// The maximum number of entries per page in key order, and the threshold for packing a top-level response. The
+    /// objects of larger pages survive garbage collections, which then stall the node.
     /// </summary>
     private const int EntriesMax = 8_000;
 
     /// <summary>The pages of a single response are large, because each costs a round trip to the leader.</summary>
-    private static readonly PageSize JoinedPage = new(6 << 20, EntriesMax), StreamedPage = new(1 << 20, EntriesMax),
-        CrowdedPage = new(1 << 20, 1_000);
+    private static readonly PageSize JoinedPage = new(6 << 20, EntriesMax);
+    private static readonly PageSize StreamedPage = new(1 << 20, EntriesMax), CrowdedPage = new(1 << 20, 1_000);
 
     private readonly UnaryHandler<Native.GetRequest, Native.GetResponse> _get =
         native.Unary<Native.GetRequest, Native.GetResponse>();
@@ -39,11 +39,11 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
 
     /// <summary>Reads the whole response to a call. If it is long, it is packed, and can only be sent.</summary>
     public Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, RequestContext context) =>
-        ResponseSizeTracker.BuildAsync(context, size => ReadAsync(keyspace, request, size, context, packs: true));
+        ResponseSizeTracker.BuildAsync(context, size => ReadAsync(keyspace, request, size, context, EntriesMax));
 
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
     public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
-        RequestContext context, bool packs = false)
+        RequestContext context, int packedFrom = int.MaxValue)
     {
         if (!RangeTranslation.IntervalOf(request).HasEnd)
         {
@@ -57,7 +57,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             try
             {
                 var isCrowded = lists > ListsWithLargeStartMax || context.Memory.Budget?.Reads.Lists.Waiting > 0;
-                return await JoinPagesAsync(keyspace, request, size, packs,
+                return await JoinPagesAsync(keyspace, request, size, packedFrom,
                     isCrowded && !size.HasPermit ? CrowdedPage : JoinedPage, context).ConfigureAwait(false);
             }
             catch (Exception e) when (request.Revision <= 0 && IsCompacted(e))
@@ -99,7 +99,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
 
     private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        ResponseSizeTracker size, bool packs, PageSize firstPage, RequestContext context)
+        ResponseSizeTracker size, int packedFrom, PageSize firstPage, RequestContext context)
     {
         RangeResponse? joined = null;
         await foreach (var (part, keysLeft) in
@@ -109,7 +109,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
             size.Add(bytes, joined is null ? keysLeft * (bytes / Math.Max(1, part.Kvs.Count)) : 0);
             if (joined is null) joined = part;
             else joined.MergeFrom(part);
-            if (packs && keysLeft > 0 && joined.Kvs.Count >= EntriesMax) joined.Pack();
+            if (keysLeft > 0 && joined.Kvs.Count >= packedFrom) joined.Pack();
         }
         return joined!;
     }
@@ -153,7 +153,7 @@ internal sealed class EtcdRanges(NestedCalls native, EtcdHeaders headers)
         public void ApplyTo(Native.ScanRequest scan, long entriesLeft)
         {
             if (scan.CountOnly) return;
-            // In any other order, each page examines the whole interval, so there must be few pages.
+            // Unless the list is sorted by key, each page examines the whole interval, so there must be few pages.
             var entries = scan.SortBy == Native.SortTarget.Key ? Entries : int.MaxValue;
             (scan.PageBytes, scan.Limit) = (Bytes, (uint)Math.Min(entries, entriesLeft));
         }
