@@ -52,6 +52,12 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// </summary>
     public bool IsRelayedUnchecked { get; init; }
 
+    /// <summary>
+    /// Whether this is a later read of an etcd call. It is charged to the rate limit but never throttled, because each
+    /// retry of the call would use up the quota with its first page again.
+    /// </summary>
+    public bool ContinuesRead { get; set; }
+
     public int Operations { get; set; } = 1;
 
     /// <summary>The size of the request.</summary>

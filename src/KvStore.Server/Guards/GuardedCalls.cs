@@ -1,5 +1,7 @@
 using Google.Protobuf;
+using Grpc.Core;
 using KvStore.Node;
+using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -30,6 +32,8 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
             await callers.IdentifyAsync(context.Request, context.Request.Token).ConfigureAwait(false);
         var access = method.AccessRequestOf(caller);
         access.Bytes = (request as IMessage)?.CalculateSize() ?? 0;
+        access.ContinuesRead = context.Request.HasPassedRateLimit && request is ScanRequest or GetRequest
+            && context.Method is { Api: ApiKind.Etcd, Wire.Type: MethodType.Unary or MethodType.ServerStreaming };
         NodeError? invalid = null;
         try
         {
@@ -41,7 +45,9 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
             invalid = e.Error;
         }
         var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
-        return (refusal ?? invalid) is { } error ? throw new NodeException(error) : access;
+        if ((refusal ?? invalid) is { } error) throw new NodeException(error);
+        if (access.Scope == Scope.Keys && !method.Access.IsNeverThrottled) context.Request.HasPassedRateLimit = true;
+        return access;
     }
 
     private async Task<TResponse?> AnswerAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,

@@ -20,6 +20,9 @@ internal abstract class IncomingRequest
     /// <summary>Null until the caller is identified, which is skipped without access control and auditing.</summary>
     public Caller? Caller { get; set; }
 
+    /// <summary>Whether the caller's rate limit has admitted one of the request's calls.</summary>
+    public bool HasPassedRateLimit { get; set; }
+
     public CallMemory Memory { get; set; } = CallMemory.None;
 
     /// <summary>Receives the request's unexpected exceptions. See <see cref="UnexpectedFailures"/>.</summary>

@@ -207,6 +207,26 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a", lease: foreign));
     }
 
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task A_list_of_several_pages_may_exceed_the_rate_limit(int node)
+    {
+        var etcd = await AddAsync("lister", node, On("lister/"));
+        foreach (var key in "ab") await etcd.PutAsync($"lister/{key}", new string('x', 600_000));
+        foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
+            server.Change(home.Options with { SharesOfUsers = $"lister{node}=0/500" });
+
+        Assert.Equal(["lister/a", "lister/b"], await ListAsync());
+        await FailsAsync(StatusCode.ResourceExhausted, "too many requests", ListAsync());
+
+        async Task<List<string>> ListAsync()
+        {
+            using var list = etcd.Kv.RangeStream(Folder("lister"), Patient);
+            return await list.ResponseStream.ReadAllAsync().Select(part => KeysOf(part.RangeResponse.Kvs))
+                .ToListAsync();
+        }
+    }
+
     private static KvPermission On(string prefix, KvAccess access = KvAccess.ReadWrite) =>
         new(access, KvRange.Prefix(prefix), "etcd");
 
