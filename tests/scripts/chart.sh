@@ -10,6 +10,7 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
+. "$root/tests/scripts/support/seaweedfs.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}
 helm_version=4.2.0
 helm_home=$cache/helm-$helm_version
@@ -143,14 +144,8 @@ END
 start store "$server" --DataDirectory "$home/store" --DataGroups 1 --BalanceNewCluster false
 start_site 0
 if [ "$*" = --failover ]; then
-  mkdir "$home/s3"
-  echo '{"identities":[{"name":"example","credentials":[{"accessKey":"example","secretKey":"example-secret"}],"actions":["Admin"]}]}' >"$home/s3.json"
-  GOMAXPROCS=1 GOGC=400 start s3 weed server -dir="$home/s3" -ip=10.88.0.1 -master.telemetry=false -master.peers=none \
-    -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket="$home/filer.sock" \
-    -s3 -s3.config="$home/s3.json" -s3.localSocket="$home/s3.sock" -s3.port.iceberg=0
+  start_s3 10.88.0.1 "$home/s3" "$home/logs/s3"
   start_site 1
-  curl -fs -m 20 --retry 120 --retry-delay 1 --retry-all-errors -X PUT http://10.88.0.1:8333/backups \
-    --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'
 fi
 
 cd "$root"

@@ -4,6 +4,7 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
+. "$root/tests/scripts/support/seaweedfs.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
 command -v weed >/dev/null || { echo "skipped s3: weed is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -22,18 +23,9 @@ trap 'for site in .kvstore standby; do "$kvctl" local down --wipe --directory $s
 diagnose() { tail -n 5 err ./*.log; }
 # refused CODE WORDS ARGUMENT…: runs kvctl, which must exit with CODE and print WORDS on standard error.
 refused() { exits_with "$1" "$kvctl" "${@:3}"; grep -q "$2" err || fail "kvctl ${*:3} did not print: $2"; }
-# store METHOD PATH [OPTION OF curl…]: sends a signed request directly to the S3 store.
-store() {
-  curl -fsS -m 20 -X "$1" "http://127.0.0.1:8333/$2" --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret \
-    -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:3}" >out 2>err
-}
 
-mkdir store .aws
-echo '{"identities":[{"name":"example","credentials":[{"accessKey":"example","secretKey":"example-secret"}],"actions":["Admin"]}]}' >users.json
-GOMAXPROCS=1 GOGC=400 weed server -dir=store -ip=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
-  -filer.localSocket="$home/filer.sock" -s3 -s3.config=users.json -s3.localSocket="$home/s3.sock" -s3.port.iceberg=0 >weed.log 2>&1 &
-within 120 store PUT backups
-within 120 store PUT backups/ready -H 'Content-Type: text/plain' -d yes
+mkdir .aws
+start_s3 127.0.0.1 "$home/store" weed.log
 
 KVSTORE_ALONE=1 bash "$root/tests/scripts/manual.sh" docs/operating/s3.md
 
@@ -94,5 +86,5 @@ wait $follower || fail "the follower failed"
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"
 refused 3 "there is no bucket 'none'" backup list s3://none/shop
 shop=$("$kvctl" backup verify s3://backups/shop 2>err)
-store PUT "${shop#s3://}/000001.jsonl.zst" -H 'Content-Type: text/plain' -d other
+s3_request PUT "${shop#s3://}/000001.jsonl.zst" -H 'Content-Type: text/plain' -d other
 refused 1 "$shop/000001.jsonl.zst is corrupt" backup verify s3://backups/shop
