@@ -88,7 +88,7 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     /// </summary>
     public NodeError? Conclude(Caller caller, AccessRequest access, NodeError? refusal)
     {
-        if (access.IsRelayedUnchecked && caller.IsForwarded) caller = caller with { IsForwarded = false };
+        caller = access.Charged(caller);
         refusal ??= rateLimiter.Admit(caller, access);
         audit?.Note(caller, access, refusal);
         return refusal;

@@ -52,14 +52,15 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// </summary>
     public bool IsRelayedUnchecked { get; init; }
 
-    /// <summary>
-    /// Whether this is a later read of an etcd call. It is charged to the rate limit but never throttled, because each
-    /// retry of the call would use up the quota with its first page again.
-    /// </summary>
-    public bool ContinuesRead { get; set; }
+    /// <summary>Whether the enclosing call exempts this one from throttling. It is still charged.</summary>
+    public bool MayExceedRateLimit { get; set; }
 
     public int Operations { get; set; } = 1;
 
     /// <summary>The size of the request.</summary>
     public int Bytes { get; set; }
+
+    /// <summary>Returns the caller for the rate limit and the audit log, which skip forwarded callers.</summary>
+    public Caller Charged(Caller caller) =>
+        IsRelayedUnchecked && caller.IsForwarded ? caller with { IsForwarded = false } : caller;
 }

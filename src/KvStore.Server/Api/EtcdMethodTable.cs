@@ -38,7 +38,7 @@ internal static class EtcdMethodTable
             new(s => s.LeaseGrant, Writes, ByNestedCalls, Unlimited, Control, EtcdReplica) { Paths = ["lease/grant"] },
             new(s => s.LeaseRevoke, Writes, ByNestedCalls, Unlimited, Control, EtcdReplica)
                 { Paths = ["lease/revoke", "kv/lease/revoke"] },
-            new(s => s.LeaseKeepAlive, Idempotent, ByNestedCalls, Unlimited, Control, Receiver)
+            new(s => s.LeaseKeepAlive, Idempotent, ByUnthrottledCalls, Unlimited, Control, Receiver)
                 { Paths = ["lease/keepalive"] },
             new(s => s.LeaseTimeToLive, Reads, ByNestedCalls, Unlimited, Listing, EtcdReplica)
                 { Paths = ["lease/timetolive", "kv/lease/timetolive"] },
@@ -111,7 +111,7 @@ internal static class EtcdMethodTable
         binder => V3.Locking.Lock.BindService(binder, null),
         [
             new(s => s.Lock, Writes, ByNestedCalls, Unlimited, LockWait, Receiver) { Paths = ["lock/lock"] },
-            new(s => s.Unlock, Writes, ByNestedCalls, Unlimited, Control, Receiver) { Paths = ["lock/unlock"] },
+            new(s => s.Unlock, Writes, ByUnthrottledCalls, Unlimited, Control, EtcdReplica) { Paths = ["lock/unlock"] },
         ]);
 
     public static readonly ServiceMethods<EtcdElectionService> Election = new(ApiKind.Etcd,
@@ -122,7 +122,8 @@ internal static class EtcdMethodTable
             new(s => s.Proclaim, Writes, ByNestedCalls, Unlimited, Control, Receiver) { Paths = ["election/proclaim"] },
             new(s => s.Leader, Reads, ByNestedCalls, Unlimited, Control, Receiver) { Paths = ["election/leader"] },
             new(s => s.Observe, Reads, ByNestedCalls, Unlimited, Control, Receiver) { Paths = ["election/observe"] },
-            new(s => s.Resign, Writes, ByNestedCalls, Unlimited, Control, Receiver) { Paths = ["election/resign"] },
+            new(s => s.Resign, Writes, ByUnthrottledCalls, Unlimited, Control, EtcdReplica)
+                { Paths = ["election/resign"] },
         ]);
 
     public static ApiMethod[] All =>

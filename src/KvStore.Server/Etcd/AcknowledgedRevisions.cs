@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Etcd.V3;
+using KvStore.Etcd.V3.Locking;
 using KvStore.Node;
 using KvStore.Server.Requests;
 using KvStore.StateMachine;
@@ -28,6 +29,8 @@ internal sealed class AcknowledgedRevisions(KvNode node)
             TxnResponse transaction => transaction.Header,
             CompactionResponse compaction => compaction.Header,
             LeaseRevokeResponse revocation => revocation.Header,
+            UnlockResponse unlock => unlock.Header,
+            ResignResponse resignation => resignation.Header,
             WatchResponse watch => watch.Header,
             _ => null,
         };

@@ -72,7 +72,7 @@ internal sealed class EtcdSnapshots(ReadPath reads, EtcdKeyspaces keyspaces, Etc
                 (part.Header, part.Version) = (header, EtcdStatus.Version);
                 await responses.WriteAsync(part, cancellationToken)
                     .WaitAsync(ReaderTimeout, Ambient.Time, cancellationToken).ConfigureAwait(false);
-                gate.RateLimiter?.ChargeResponse(keyspace.Caller, part.Blob.Length);
+                gate.RateLimiter?.ChargeResponse(keyspace.Caller with { IsForwarded = false }, part.Blob.Length);
             }
         }
         catch (TimeoutException)

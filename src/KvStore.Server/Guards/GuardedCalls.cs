@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
@@ -32,8 +31,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
             await callers.IdentifyAsync(context.Request, context.Request.Token).ConfigureAwait(false);
         var access = method.AccessRequestOf(caller);
         access.Bytes = (request as IMessage)?.CalculateSize() ?? 0;
-        access.ContinuesRead = context.Request.HasPassedRateLimit && request is ScanRequest or GetRequest
-            && context.Method is { Api: ApiKind.Etcd, Wire.Type: MethodType.Unary or MethodType.ServerStreaming };
+        access.MayExceedRateLimit = context.Method.Access.IsNeverThrottled || ContinuesEtcdCall(context);
         NodeError? invalid = null;
         try
         {
@@ -50,13 +48,20 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         return access;
     }
 
+    /// <summary>
+    /// An etcd call is throttled only at its first step. Otherwise every retry of a list would use up the quota with
+    /// its first page, and a failed lock call could not withdraw its claim.
+    /// </summary>
+    private static bool ContinuesEtcdCall(RequestContext context) => context.Request.HasPassedRateLimit
+        && context.Method is { Api: ApiKind.Etcd, Wire.Type: MethodType.Unary or MethodType.ServerStreaming };
+
     private async Task<TResponse?> AnswerAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,
         CallHandler<TRequest, TResponse> next)
     {
-        await AdmitAsync(method, call.Request, call.Context).ConfigureAwait(false);
+        var access = await AdmitAsync(method, call.Request, call.Context).ConfigureAwait(false);
         var answer = await next(call).ConfigureAwait(false);
         if (method.Access.Scope == Scope.Keys)
-            gate.RateLimiter?.ChargeResponse(call.Context.Caller, ((IMessage)answer!).CalculateSize());
+            gate.RateLimiter?.ChargeResponse(access.Charged(call.Context.Caller), ((IMessage)answer!).CalculateSize());
         return answer;
     }
 

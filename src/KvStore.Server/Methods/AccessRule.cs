@@ -25,7 +25,8 @@ internal sealed record AccessRule(Scope Scope, MetaGroupLossPolicy OnMetaGroupLo
         UserAdmin = new(Scope.Users);
 
     /// <summary>The handler reaches data only through nested calls, each of which is authorized.</summary>
-    public static readonly AccessRule ByNestedCalls = new(Scope.User) { IsLeftToHandler = true };
+    public static readonly AccessRule ByNestedCalls = new(Scope.User) { IsLeftToHandler = true },
+        ByUnthrottledCalls = ByNestedCalls with { IsNeverThrottled = true };
 
     /// <summary>The handler decides itself, and may serve a caller who has not signed in.</summary>
     public static readonly AccessRule ByHandler = new(Scope.Anybody) { IsLeftToHandler = true };

@@ -42,7 +42,7 @@ internal sealed class UserRateLimiter(ITimeSource time)
     {
         if (access is not { Scope: Scope.Keys, Operations: > 0 } || BucketOf(caller) is not { } bucket) return null;
         var operations = Math.Max(access.Operations, access.Keys.Count);
-        if (access.ContinuesRead || MethodTable.Find(access.Method) is { Access.IsNeverThrottled: true })
+        if (access.MayExceedRateLimit || MethodTable.Find(access.Method) is { Access.IsNeverThrottled: true })
         {
             bucket.Take(operations, access.Bytes);
             return null;

@@ -197,8 +197,7 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         var asNode = new EtcdCaller(cluster.Dial(cluster.Homes[0].Options.TlsCertificateFile, node));
         var foreign = (await asNode.GrantAsync()).ID;
         await asNode.PutAsync("not-greedy", lease: foreign);
-        foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
-            server.Change(home.Options with { SharesOfUsers = $"greedy{node}=0/500" });
+        Limit($"greedy{node}");
 
         // After one large value, the user stays throttled for longer than the test runs.
         await etcd.PutAsync("greedy/a", new string('x', 1_000_000));
@@ -213,8 +212,7 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
     {
         var etcd = await AddAsync("lister", node, On("lister/"));
         foreach (var key in "ab") await etcd.PutAsync($"lister/{key}", new string('x', 600_000));
-        foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
-            server.Change(home.Options with { SharesOfUsers = $"lister{node}=0/500" });
+        Limit($"lister{node}");
 
         Assert.Equal(["lister/a", "lister/b"], await ListAsync());
         await FailsAsync(StatusCode.ResourceExhausted, "too many requests", ListAsync());
@@ -225,6 +223,35 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
             return await list.ResponseStream.ReadAllAsync().Select(part => KeysOf(part.RangeResponse.Kvs))
                 .ToListAsync();
         }
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task A_user_who_has_read_too_much_can_still_renew_leases_and_release_locks(int node)
+    {
+        var etcd = await AddAsync("holder", node, On("holder/"));
+        var lease = (await etcd.GrantAsync()).ID;
+        var held = await etcd.Locks.LockAsync(new() { Name = Bytes($"holder/lock{node}"), Lease = lease }, Patient);
+        var won = await etcd.Elections.CampaignAsync(new() { Name = Bytes($"holder/{node}"), Lease = lease }, Patient);
+        await etcd.PutAsync("holder/a", new string('x', 1_000_000));
+        Limit($"holder{node}");
+
+        await etcd.RangeAsync(Folder("holder"));
+
+        await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.RangeAsync(Folder("holder")));
+        Assert.Equal([(lease, 3600)], await etcd.KeepAliveAsync(lease));
+        await AssertKnownAsync((await etcd.Locks.UnlockAsync(new() { Key = held.Key }, Patient)).Header);
+        await AssertKnownAsync((await etcd.Elections.ResignAsync(new() { Leader = won.Leader }, Patient)).Header);
+        await AssertKnownAsync((await etcd.RevokeAsync(lease)).Header);
+
+        async Task AssertKnownAsync(ResponseHeader written) => Assert.InRange(
+            (await etcd.Maintenance.AlarmAsync(new(), Patient)).Header.Revision, written.Revision, long.MaxValue);
+    }
+
+    private void Limit(string user)
+    {
+        foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
+            server.Change(home.Options with { SharesOfUsers = $"{user}=0/500" });
     }
 
     private static KvPermission On(string prefix, KvAccess access = KvAccess.ReadWrite) =>

@@ -11,6 +11,10 @@ internal sealed class EtcdCaller(CallInvoker invoker)
 
     public Lease.LeaseClient Leases { get; } = new(invoker);
 
+    public KvStore.Etcd.V3.Locking.Lock.LockClient Locks { get; } = new(invoker);
+
+    public KvStore.Etcd.V3.Locking.Election.ElectionClient Elections { get; } = new(invoker);
+
     public Maintenance.MaintenanceClient Maintenance { get; } = new(invoker);
     public KvStore.Etcd.V3.Cluster.ClusterClient Cluster { get; } = new(invoker);
 
