@@ -116,8 +116,9 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
         };
         var known = await client.CallAsync(null, async node =>
         {
-            await node.Node.Keyspaces.SetAlarmAsync(alarm, node.Clock.Now + CallTime);
-            return node.Node.Map!.Find(range.Keyspace)!.SpaceAlarms.Contains(member);
+            var called = node.Node; // The node can crash before the next step.
+            await called.Keyspaces.SetAlarmAsync(alarm, node.Clock.Now + CallTime);
+            return called.Map!.Find(range.Keyspace)!.SpaceAlarms.Contains(member);
         });
         if (!known.IsAnswered) return;
         run.Count("changes of etcd alarms");

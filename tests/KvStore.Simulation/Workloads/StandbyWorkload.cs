@@ -86,10 +86,11 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
     private async Task<ulong?> ClaimAsync(SimulatedClient client, ClusterRoleKind kind) =>
         (await client.CallAsync<ulong?>(null, async node =>
         {
-            var read = await node.Node.Standby.ReadRoleAsync(node.Clock.Now + CallTime);
+            var called = node.Node; // The node can crash before the next step.
+            var read = await called.Standby.ReadRoleAsync(node.Clock.Now + CallTime);
             var next = new ClusterRoleRecord { Kind = kind, Fence = ++_lastFence };
             var change = new SetClusterRole { ExpectedFence = read.Fence, ExpectedStep = read.Step, Next = next };
-            return await IsAcceptedAsync(node.Node.Standby.SetRoleAsync(change, node.Clock.Now + CallTime))
+            return await IsAcceptedAsync(called.Standby.SetRoleAsync(change, node.Clock.Now + CallTime))
                 ? next.Fence : null;
         })).Answer;
 
