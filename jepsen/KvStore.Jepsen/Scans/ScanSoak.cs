@@ -21,8 +21,12 @@ internal static class ScanSoak
     private static readonly Option<string?>
         ValuesOption = Line.Choice<string?>("--values", "short,long", ["short", "long", "short,long"]),
         ApiOption = Line.Text("--api"),
-        ServerOption = Line.Text("--server");
+        ServerOption = Line.Text("--server"),
+        DirectoryOption = Line.Text("--directory");
     private static readonly Option<int> MegabytesOption = Line.Number("--megabytes", 50, 1, 100);
+
+    // The suite passes --seed to every command, but this command makes no random choices.
+    static ScanSoak() => Line.Text("--seed");
 
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
@@ -31,7 +35,8 @@ internal static class ScanSoak
         if (apis.Except(LargeReader.Apis).FirstOrDefault() is { } unknown)
             throw new UsageException($"--api {unknown}: expected one of {string.Join(", ", LargeReader.Apis)}");
         var server = parsed.Server(ServerOption);
-        var directory = Directory.CreateTempSubdirectory("kvstore-scans-").FullName;
+        var directory = Path.GetFullPath(
+            parsed.GetValue(DirectoryOption) ?? Directory.CreateTempSubdirectory("kvstore-scans-").FullName);
         output.WriteLine($"Three nodes in {directory}");
         await using var cluster =
             await ProcessCluster.StartAsync(new() { Server = server, Directory = directory }, cancellationToken);
@@ -57,7 +62,7 @@ internal static class ScanSoak
             : Machine.IsBusy ? "All small calls succeeded. Pauses and elections are not judged on a busy machine."
             : $"No election, and no small call above {ScanResult.PauseMax.TotalMilliseconds} ms.");
         await cluster.DisposeAsync();
-        if (failures == 0) cluster.Wipe();
+        if (failures == 0 && parsed.GetValue(DirectoryOption) is null) cluster.Wipe();
         return failures > 0 ? 1 : 0;
     }
 

@@ -45,6 +45,21 @@ public sealed class SuiteTests : IDisposable
         Assert.StartsWith(message, _output.ToString());
     }
 
+    [Theory]
+    [InlineData("kill")]
+    [InlineData("limits")]
+    [InlineData("ageing")]
+    [InlineData("requests")]
+    [InlineData("scans")]
+    public async Task Each_soak_accepts_the_options_that_the_suite_adds(string soak)
+    {
+        // Only the first unknown option is reported, and it keeps the soak from starting.
+        await Commands.RunAsync(["soak", soak, "--seed", "1", "--directory", "unused", "--last"], _output, _output,
+            CancellationToken.None);
+
+        Assert.StartsWith("--last: unknown option", _output.ToString());
+    }
+
     private Task<int> RunAsync(string[] lines, params string[] arguments)
     {
         File.WriteAllLines(_table, lines);
