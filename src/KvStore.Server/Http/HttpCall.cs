@@ -93,11 +93,12 @@ internal sealed class HttpCall(HttpContext http, RequestContext context, Request
 
     /// <summary>
     /// Creates the view that takes a job. It opens a session, because the write that starts the job must be repeated
-    /// after a failover. An attempt would otherwise be counted although no worker has received the job.
+    /// after a failover. An attempt would otherwise be counted although no worker has received the job. The view's
+    /// calls continue after the worker disconnects, because the dispatcher needs their results to release the job.
     /// </summary>
     /// <param name="lockScope">Whether the names of the client's locks include the keyspace.</param>
-    public KvClient CreateWorkerClient(KvLockScope lockScope) =>
-        _client = backend.Clients.Create(Connect(), WriteIdSource.Sessions, target.Keyspace, lockScope);
+    public KvClient CreateWorkerClient(KvLockScope lockScope) => _client = backend.Clients.Create(
+        backend.Nested.Outliving(context.Request), WriteIdSource.Sessions, target.Keyspace, lockScope);
 
     /// <summary>Sends a JSON object with the members that the callback writes.</summary>
     public Task SendJsonAsync(Action<Utf8JsonWriter> members) =>

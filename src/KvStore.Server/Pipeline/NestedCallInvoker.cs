@@ -10,12 +10,13 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Pipeline;
 
 /// <summary>Lets generated gRPC clients make <see cref="NestedCalls"/>. Thread-safe.</summary>
-internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest outer) : CallInvoker
+internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest outer, CancellationToken aborted)
+    : CallInvoker
 {
     private static readonly Task<Metadata> NoHeaders = Task.FromResult(Metadata.Empty);
 
     /// <summary>A call may outlive the request, whose web server context is then reused.</summary>
-    private readonly NestedRequest _origin = new(outer, null, outer.Aborted);
+    private readonly NestedRequest _origin = new(outer, null, aborted);
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method,
         string? host, CallOptions options, TRequest request) =>

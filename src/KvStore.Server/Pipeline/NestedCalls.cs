@@ -19,7 +19,11 @@ internal sealed class NestedCalls
         (CallHandler<TRequest, TResponse>)_handlers[method.FullName];
 
     /// <summary>Returns an invoker for generated clients, whose calls have the request's caller.</summary>
-    public CallInvoker For(IncomingRequest request) => new NestedCallInvoker(this, request);
+    public CallInvoker For(IncomingRequest request) => new NestedCallInvoker(this, request, request.Aborted);
+
+    /// <summary>Returns an invoker like <see cref="For"/>, but aborting the request cancels no call.</summary>
+    public CallInvoker Outliving(IncomingRequest request) =>
+        new NestedCallInvoker(this, request, CancellationToken.None);
 
     /// <summary>
     /// Calls the method with these messages. It runs in the context of the outer call, so it must finish before that

@@ -8,7 +8,6 @@ using KvStore.Server.Diagnostics.Top;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Health;
 using KvStore.Server.Metrics;
-using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
@@ -90,7 +89,7 @@ internal sealed class ApiStage : IAsyncDisposable
 
     public IServiceProvider WebServices => _web.Services;
 
-    public NestedCalls NestedCalls => _api.Nested;
+    public ClientApi ClientApi => _api;
 
     public Memory.MemoryBudget Budget => _api.Budget;
 
