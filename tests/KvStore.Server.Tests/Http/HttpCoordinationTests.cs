@@ -131,8 +131,9 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
 
         (await one.PostAsync("queues/at-quota/take", Take)).Expect(204);
         var state = await cluster.Sdk.Locks.DescribeAsync((string)job.Json["fence"]!["lock"]!);
-        var lease = await cluster.Sdk.Leases.TimeToLiveAsync(state.Holder!.Lease);
-        Assert.Equal((TimeSpan.FromHours(1), 0L), (lease.TimeToLive, state.WaitingCount));
+        // The retry delay's lease waits for the lock until the queue's group has removed the old fencing token.
+        var claim = Assert.Single(state.Holder is { } holder ? state.Waiting.Prepend(holder) : state.Waiting);
+        Assert.Equal(TimeSpan.FromHours(1), (await cluster.Sdk.Leases.TimeToLiveAsync(claim.Lease)).TimeToLive);
     }
 
     [Fact]

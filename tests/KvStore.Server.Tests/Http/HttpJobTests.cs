@@ -7,7 +7,7 @@ namespace KvStore.Server.Tests.Http;
 /// <summary>Tests the routes for schedulers, job ids and waits. Writes are repeated through another node.</summary>
 public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluster>
 {
-    private const string Take = """{"ttlMs":600000}""";
+    private const string Take = """{"ttlMs":600000}""", WaitingTake = """{"ttlMs":600000,"waitMs":50000}""";
     private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(1) };
 
     [Fact]
@@ -43,7 +43,8 @@ public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluste
 
         async Task<string> ReceiptAsync(int attempt)
         {
-            var run = (await two.PostAsync("schedulers/s/take", Take)).Expect(200);
+            // The job's lock is free only when the scheduler's groups have removed the previous fencing token.
+            var run = (await two.PostAsync("schedulers/s/take", WaitingTake)).Expect(200);
             Assert.Equal(("a", $"{attempt}"), (run["id"], run["attempt"]));
             return $"{{\"receipt\":\"{run["receipt"]}\"";
         }
@@ -111,10 +112,10 @@ public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluste
     public async Task Concurrent_workers_take_each_job_once()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("crowd");
-        var queue = new KvWorkQueue(cluster.Sdk.WithKeyspace("crowd"), "q");
+        var queue = new KvWorkQueue(cluster.Sdk.WithKeyspace("crowd"), "crowd");
         var ids = await Task.WhenAll(Enumerable.Range(0, 48).Select(_ => queue.EnqueueAsync("job")));
         var taken = await Task.WhenAll(ids.Select(async (_, worker) => (await (worker % 2 == 0 ? one : two)
-            .PostAsync("queues/q/take", """{"ttlMs":600000,"waitMs":50000}""")).Expect(200)["id"]));
+            .PostAsync("queues/crowd/take", WaitingTake)).Expect(200)["id"]));
         Assert.Equal(ids.Order(StringComparer.Ordinal), taken.Order(StringComparer.Ordinal));
         Assert.True(await queue.GetStatusAsync() is { Ready: 48, Running: 48 });
     }
