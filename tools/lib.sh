@@ -41,6 +41,8 @@ skip_part() {
 # The compiler server keeps the environment of the build that starts it, so call this before the first build.
 tune_runtime_for_tests() {
   export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCountThreshold=0x800
+  # Some CI images turn the compiler server off. A new compiler process for each project doubles a build's CPU time.
+  export UseSharedCompilation=true
 }
 
 need_sdk() {
