@@ -37,7 +37,7 @@ const jobEnding = /\.(complete|fail|release)$/;
 const sequenceHeader = "Idempotency-Sequence";
 const sequenceMax = 1_000_000;
 /** Browsers ignore the header. */
-const userAgent = "kvstore-typescript/0.8.0";
+const userAgent = "kvstore-typescript/0.9.0";
 
 /** Converts a reply to the call's result. It is part of each attempt, so a malformed reply is retried too. */
 type Reader<T> = (reply: Reply) => T;

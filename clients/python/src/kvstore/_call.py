@@ -6,7 +6,7 @@ from urllib.parse import quote
 from ._settings import Endpoint
 from ._wire import Json
 
-USER_AGENT = "kvstore-python/0.8.0"
+USER_AGENT = "kvstore-python/0.9.0"
 
 
 @dataclass(slots=True)
