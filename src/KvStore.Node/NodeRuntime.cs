@@ -140,6 +140,7 @@ internal sealed class NodeRuntime
             new TransactionServices(options, () => View, time, services.WallClock, Groups, moving, counts, logger)
             {
                 Propose = batch => Writes!.Propose(batch), Answer = (batch, results) => Writes!.Answer(batch, results),
+                Observer = services.Observer,
             });
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, Transactions, moving,
             failure, time, () => IsStopping);

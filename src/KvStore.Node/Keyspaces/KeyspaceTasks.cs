@@ -67,6 +67,7 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
             {
                 KeyspaceId = keyspace.Id.Value, UnixSecond = (ulong)drop.UnixTimeMs / 1000,
                 WaitsForBackups = now < _timeLimit[keyspace.Id],
+                WaitsForQueries = keyspace.Id.IsIndex && map.Supports(ClusterFeature.DropsAwaitQueries),
                 ReportsUse = map.Groups.Any(group => group.EtcdKeyspace == keyspace.Id),
             };
             foreach (var group in KeyspaceChanges.PendingGroups(map, keyspace))

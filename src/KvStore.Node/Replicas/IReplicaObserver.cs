@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.CrossRange;
 
 namespace KvStore.Node.Replicas;
 
@@ -25,4 +26,9 @@ internal interface IReplicaObserver
 
     /// <summary>Called when the state machine has switched to an installed Raft snapshot.</summary>
     void Switched(GroupReplica replica, LogIndex applied, ulong hash);
+
+    /// <summary>Called when a coordinator has found out whether the conditions of a transaction hold.</summary>
+    void Validated(WriteBatch batch, CommitProtocol protocol)
+    {
+    }
 }

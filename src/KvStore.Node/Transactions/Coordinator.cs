@@ -33,7 +33,7 @@ namespace KvStore.Node.Transactions;
 internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
     LeaseRegistrations leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts,
     HandOffWriteRetrier moving, LockOwners owners, ITimeSource time, Action<GroupReplica, AttemptId> releasing,
-    Action<WriteBatch> propose)
+    Action<WriteBatch> propose, IReplicaObserver? observer)
 {
     private readonly HashSet<AttemptId> _running = [];
     private readonly Dictionary<(GroupId Group, bool IsLocalRead), AttemptLimiter> _limiters = [];
@@ -119,6 +119,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         var request = attempt.Request;
         var step = CoordinatorRules.Next(request.Protocol, outcome, attempt.Locality);
         if (step is not (NextStep.RunRound or NextStep.CheckRead or NextStep.Decide)) End(attempt);
+        if (outcome is RoundOutcome.Decided or RoundOutcome.Unchanged or RoundOutcome.IndexConditionFalse)
+            observer?.Validated(request.Batch, request.Protocol);
+
         switch (step)
         {
             case NextStep.RunRound: RunRound(attempt); break;

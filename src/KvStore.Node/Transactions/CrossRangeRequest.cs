@@ -66,13 +66,8 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
     }
 
     /// <summary>Returns the request with the protocol that it tries first.</summary>
-    public CrossRangeRequest Following(WritePlan plan, ClusterMap map) => this with
-    {
-        WritePlan = plan,
-        Protocol = plan == WritePlan.Read ? CommitProtocol.Read
-            : !IsContended && Transaction.IndexRepair is null && MayPreview(Batch, map) ? CommitProtocol.Parallel
-            : CommitProtocol.Ordered,
-    };
+    public CrossRangeRequest Following(WritePlan plan, ClusterMap map) =>
+        this with { WritePlan = plan, Protocol = FirstProtocol(plan, map) };
 
     public static bool MayPreview(WriteBatch batch, ClusterMap map) =>
         batch.Commands is { Count: 1, Bytes.Length: <= PartPreviews.BytesMax }
@@ -99,6 +94,28 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
     /// <summary>Returns the first half of a load for which <see cref="IsDivisibleLoad"/> holds.</summary>
     public CrossRangeRequest FirstHalf() =>
         With(new Transaction { Success = { Transaction.Success.Take(Transaction.Success.Count / 2) } });
+
+    private CommitProtocol FirstProtocol(WritePlan plan, ClusterMap map)
+    {
+        if (plan == WritePlan.Read) return CommitProtocol.Read;
+        if (IsContended || Transaction.IndexRepair is not null || !MayPreview(Batch, map))
+            return CommitProtocol.Ordered;
+
+        var canConfirmPreviews = map.Supports(ClusterFeature.ExactPreviews) || !NeedsExactPreviews(map);
+        return canConfirmPreviews ? CommitProtocol.Parallel : CommitProtocol.Ordered;
+    }
+
+    /// <summary>
+    /// Whether an outdated preview can differ only in the presence of a field (see <see cref="MessageEquality"/>). That
+    /// field is the position 0 of a false condition, or the empty entry value of a record whose key is the prefix.
+    /// </summary>
+    private bool NeedsExactPreviews(ClusterMap map)
+    {
+        if (Batch.Commands.UsesIndexes) return true;
+
+        var prefixes = map.Indexes.Select(index => index.Definition.Prefix).ToHashSet();
+        return Cut.Parts.SelectMany(part => part.Writes).Any(write => prefixes.Contains(write.Key));
+    }
 
     private CrossRangeRequest With(Transaction changed) => this with
     {

@@ -46,7 +46,7 @@ internal sealed class GroupTransactions : ICallInterceptor
         _delivery = new CommitDelivery(_participants, Torn);
         _coordinator = new Coordinator(services.View, calls, _participants, Leases,
             new AttemptIds(services.Options.Id, services.WallClock), _delivery, services.Counts, services.Moving,
-            services.Owners, _time, Releasing, services.Propose);
+            services.Owners, _time, Releasing, services.Propose, services.Observer);
     }
 
     public TornTransactions Torn { get; }

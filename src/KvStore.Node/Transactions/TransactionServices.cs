@@ -19,5 +19,7 @@ internal sealed record TransactionServices(NodeOptions Options, Func<NodeView> V
     /// <summary>Receives the results of a batch that has waited for key locks.</summary>
     public required Action<WriteBatch, CommandResult[]> Answer { get; init; }
 
+    public IReplicaObserver? Observer { get; init; }
+
     public LockOwners Owners { get; } = new();
 }

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -67,8 +68,16 @@ internal sealed class AttemptRounds(TransactionPlan plan, AttemptId id, CommitPr
             yield return [new(group, Records.Prepare(part, unixSecond), result => Records.Prepared(part, result))];
         }
         yield return [.. Records.PartsToRerun().Select(Rerun)];
-        Entries = new IndexAttempt(plan, Records, map());
+
+        var known = map();
+        Entries = new IndexAttempt(plan, Records, known);
         foreach (var part in Entries.Parts.TakeWhile(_ => AreEntriesValid)) yield return [StepOf(part)];
+
+        // Without this feature, the drop of an index releases the locks of its queries. Repeating their Prepares proves
+        // that all locks were held together when the last part was prepared.
+        if (AreEntriesValid && !known.Supports(ClusterFeature.DropsAwaitQueries))
+            yield return [.. Entries.Parts.SkipLast(1).Where(part => part.HasConditions).Select(StepOf)];
+
         IsComplete = AreEntriesValid;
     }
 
@@ -82,7 +91,7 @@ internal sealed class AttemptRounds(TransactionPlan plan, AttemptId id, CommitPr
         yield return [.. Parts.Where(TakesLocks).Select(Prepare), .. Entries.Parts.Select(StepOf)];
         yield return [.. Records.PartsToRerun().Select(part => TakesLocks(part) ? Rerun(part) : Preview(part))];
         IsComplete = AreEntriesValid && Records.PartsToRerun().Count == 0 && (plannedConditions || !Records.Succeeds)
-            && Records.IndexChanges.SequenceEqual(predicted);
+            && Records.IndexChanges.SequenceEqual(predicted, MessageEquality.Exact);
     }
 
     private bool TakesLocks(int part) => TakesLocks(plan.Parts[part].Group);

@@ -47,8 +47,14 @@ internal sealed class PartPreviews(PreparedTransactionTable parts, ParticipantEx
         && Evaluate(located, previewed.Result.PreviewedAtUs) is { } result && AreSame(result, previewed.Result)
             ? located : null;
 
-    private static bool AreSame(PartResult result, PartResult previewed) => result.Truths == previewed.Truths
-        && Equals(result.Run, previewed.Run) && Equals(result.EntryCheck, previewed.EntryCheck);
+    private bool AreSame(PartResult result, PartResult previewed)
+    {
+        var messages = MessageEquality.DuringApply(entry.ClusterVersion);
+
+        return result.Truths == previewed.Truths
+            && messages.Equals(result.Run, previewed.Run)
+            && messages.Equals(result.EntryCheck, previewed.EntryCheck);
+    }
 
     private bool IsUnlocked(LocatedPart part) => parts.FindBlockerOfTransaction(part.Locks, ByteString.Empty) is null;
 

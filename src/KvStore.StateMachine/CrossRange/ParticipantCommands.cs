@@ -52,8 +52,9 @@ internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransaction
         {
             // Treat the command as a duplicate only if its operations match too. A coordinator that has lost its log in
             // a recovery can reuse the attempt id of a transaction that is still prepared here.
+            var messages = MessageEquality.DuringApply(entry.ClusterVersion);
             var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares)
-                && Equals(earlier.Command.IndexChanges, command.IndexChanges);
+                && messages.Equals(earlier.Command.IndexChanges, command.IndexChanges);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }
         // Refuse to prepare new transactions on a range that is waiting to be closed for a split, move or merge.

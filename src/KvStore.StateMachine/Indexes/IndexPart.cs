@@ -29,6 +29,8 @@ internal sealed class IndexPart(AttemptId attempt, IndexDescriptor index, GroupI
 
     public bool Writes => _changes.Entries.Count > 0;
 
+    public bool HasConditions => _shares.Values.Any(share => share.Checks.Count > 0);
+
     public bool IsLong => _changes.Entries.Count > QuickChangesMax;
 
     /// <summary>The group's answer, or null until it has prepared the part.</summary>

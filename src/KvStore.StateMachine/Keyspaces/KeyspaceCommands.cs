@@ -60,6 +60,8 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         var id = new KeyspaceId(command.KeyspaceId);
         if (KeyspaceRules.IsBuiltIn(id)) return new CommandResult(CommandStatus.InvalidArgument, default);
         if ((handOffs.Status.Outgoing?.HandOff ?? handOffs.Status.Incoming)?.Source.Keyspace == id) return NotYet;
+        if (command.WaitsForQueries && parts.All.Any(part => ValidatesQuery(part, id))) return NotYet;
+
         var owned = ranges.All.Where(range => range.Descriptor.Keyspace == id).ToArray();
         var unsaved = owned.SelectMany(range => UnsavedHolds(range, command.UnixSecond)).ToList();
         if (command.WaitsForBackups && unsaved.Exists(hold => !hold.IsLost)) return NotYet;
@@ -73,6 +75,13 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
             dropped = new RangesDropped(dropped) { GroupIsUnused = true };
         return Done with { HasChanged = owned.Length > 0, Response = dropped.ToByteArray() };
     }
+
+    /// <summary>
+    /// Whether the part's locks keep the result of a query valid until its transaction is decided. Coordinators that
+    /// know of the drop prepare no more such parts, so they cannot delay it for long.
+    /// </summary>
+    private static bool ValidatesQuery(PreparedTransaction part, KeyspaceId index) =>
+        part.IsWriterIn(index) && ParticipantExecutor.Parse(part.Command).Any(share => share.Compares.Count > 0);
 
     private RangesDropped NewDrop(KeyspaceId id, bool hasRanges) => new()
     {
@@ -91,8 +100,8 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
     }
 
     /// <summary>
-    /// Removes the keyspace's ranges, and discards the transactions that are prepared on them. This cannot break
-    /// atomicity for any remaining data, because a transaction never spans keyspaces.
+    /// Removes the keyspace's ranges, and discards the parts that are prepared on them. A transaction spans only one
+    /// keyspace and its indexes, so this loses no write to data that remains.
     /// </summary>
     private void Remove(KeyspaceId id, HostedRange[] owned)
     {

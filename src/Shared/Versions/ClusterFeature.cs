@@ -113,6 +113,9 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature LinearizableMaps = new(8, "a linearizable read of the cluster map");
     public static readonly ClusterFeature WholeRefusedKeys = new(8, "storing whole keys in the refusals of indexes");
 
+    public static readonly ClusterFeature ExactPreviews = new(9, "validating an index query in a parallel commit");
+    public static readonly ClusterFeature DropsAwaitQueries = new(9, "keeping a query's locks during an index drop");
+
     public uint Version => version;
 
     public bool IsEnabledAt(long clusterVersion) => clusterVersion >= version;

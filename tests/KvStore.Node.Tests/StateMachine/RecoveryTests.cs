@@ -3,6 +3,7 @@ using FsCheck.Fluent;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 
 namespace KvStore.Node.Tests.StateMachine;
 
@@ -143,7 +144,7 @@ public sealed class RecoveryTests
                 (crashing.Machine.Applied, crashing.Machine.Hash));
         }
         crashing.CrashAndRecover();
-        Assert.Equal(steady.Machine.CaptureState(), crashing.Machine.CaptureState());
+        Assert.Equal(steady.Machine.CaptureState(), crashing.Machine.CaptureState(), MessageEquality.Exact);
         if (steady.Machine.Owned.Find(new RangeId(GroupHarness.RangeNumber)) is not null)
             Assert.Equal(steady.Content(), crashing.Content());
     }

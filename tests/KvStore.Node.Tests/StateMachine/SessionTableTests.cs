@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 
@@ -113,7 +114,7 @@ public sealed class SessionTableTests
             Assert.Equal((_hash.Value, _table.Bytes, _table.Count),
                 (restoredHash.Value, restored.Bytes, restored.Count));
         }
-        Assert.Equal(_table.Capture(), restored.Capture());
+        Assert.Equal(_table.Capture(), restored.Capture(), MessageEquality.Exact);
         Assert.NotEqual(0, _table.Count);
     }
 

@@ -1,6 +1,7 @@
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Node.Tests.StateMachine.Updates;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
 using KvStore.Tests;
@@ -64,7 +65,7 @@ public sealed class CutTransactionModelTests
         var state = group.Machine.CaptureState();
         using var neverRestarted = new GroupHarness(state.GroupId);
         foreach (var entry in group.Log) neverRestarted.Apply(entry);
-        Assert.Equal(state, neverRestarted.Machine.CaptureState());
+        Assert.Equal(state, neverRestarted.Machine.CaptureState(), MessageEquality.Exact);
     }
 
     /// <summary>Formats a result for comparison. Revisions are omitted, because they differ between ranges.</summary>

@@ -216,7 +216,7 @@ public sealed class TwoPhaseCommitTests : IDisposable
             var before = group.Machine.CaptureState();
             group.Checkpoint();
             group.CrashAndRecover();
-            Assert.Equal(before, group.Machine.CaptureState());
+            Assert.Equal(before, group.Machine.CaptureState(), MessageEquality.Exact);
         }
     }
 }

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -163,7 +164,7 @@ public sealed class HandOffModelTests
             if (random.Next(3) == 0) group.Checkpoint();
             if (random.Next(3) == 0) group.InstallOwnSnapshot();
             else group.CrashAndRecover();
-            Assert.Equal(before, group.Machine.CaptureState());
+            Assert.Equal(before, group.Machine.CaptureState(), MessageEquality.Exact);
         }
 
         private void ChangeLeader()

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Sessions;
@@ -75,7 +76,7 @@ public sealed class TransactionSessionTests
             StoredCommandResult.FromRecord(
                 StoredResult.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(kept)));
         Assert.Equal(kept.Response.Length, read.Result.ContentBytes);
-        Assert.Equal(kept, read.ToRecord());
+        Assert.Equal(kept, read.ToRecord(), MessageEquality.Exact);
     }
 
     [Fact]
