@@ -3,6 +3,7 @@ using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Indexes;
@@ -68,6 +69,14 @@ internal sealed class IndexPart(AttemptId attempt, IndexDescriptor index, GroupI
                     .ToByteString(),
             }),
         },
+    };
+
+    /// <summary>Returns a command that changes nothing, and fails unless the prepared part is still held.</summary>
+    public RerunPart ToRerun() => new()
+    {
+        Attempt = Id.ToRecord(),
+        Ticket = Result!.Ticket,
+        Path = TransactionPathEncoding.Encode(new TransactionPath(Succeeded: true, Nested: [])),
     };
 
     private List<(int Position, Compare Compare)> ChecksOf(RangeDescriptor range)

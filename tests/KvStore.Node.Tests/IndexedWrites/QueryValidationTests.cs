@@ -54,7 +54,20 @@ public sealed class QueryValidationTests
         cluster.AssertExact();
     }
 
-    private static IndexedCluster Start(uint version)
+    [Theory]
+    [InlineData(8)]
+    [InlineData(9)]
+    public void A_query_of_one_of_two_indexes_commits_without_a_rival(uint version)
+    {
+        using var cluster = Start(version);
+        cluster.Move(cluster.Tag, cluster.RangeOf("z").Group, from: []);
+        var transaction = Txn.If(Unchanged(cluster, cluster.Email), [Txn.Put("acct/1", User("ann", "admin"))], []);
+
+        Assert.True(cluster.Send(Txn.Command(transaction)).Response().Succeeded);
+        Assert.Equal("ann=1", cluster.AssertExact());
+    }
+
+    internal static IndexedCluster Start(uint version)
     {
         var world = VirtualCluster.Started(seed: 1, nodes: 3,
             configure: options => options with { DataGroups = 4, FirstClusterVersionMax = version });
@@ -64,7 +77,7 @@ public sealed class QueryValidationTests
         return cluster;
     }
 
-    private static Compare Unchanged(IndexedCluster cluster, KeyspaceId index)
+    internal static Compare Unchanged(IndexedCluster cluster, KeyspaceId index)
     {
         var range = cluster.World.Map.Resolve(index, default)!;
         var revision = cluster.Machine(range.Group).Owned.Find(range.Id)!.Store.Revision;
