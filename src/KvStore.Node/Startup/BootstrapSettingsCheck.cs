@@ -72,7 +72,7 @@ internal static class BootstrapSettingsCheck
 
         void Compare<T>(string setting, T stored, T configured) where T : notnull
         {
-            if (!stored.Equals(configured))
+            if (!EqualityComparer<T>.Default.Equals(stored, configured))
                 NodeLogMessages.SettingIsFixed(logger, setting, $"{stored}", $"{configured}");
         }
     }

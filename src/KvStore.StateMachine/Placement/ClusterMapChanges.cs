@@ -73,7 +73,7 @@ internal static class ClusterMapChanges
 
     private static MapChange SetRole(ClusterMap map, SetClusterRole change)
     {
-        if (Equals(change.Next, map.Role)) return MapChange.None();
+        if (EqualityComparer<ClusterRoleRecord>.Default.Equals(change.Next, map.Role)) return MapChange.None();
         if ((change.ExpectedFence, change.ExpectedStep) != (map.Role?.Fence ?? 0, map.Role?.Step ?? 0))
             return MapChange.Refused(new(RefusalCode.RoleChanged));
         // A follower's writes maintain no index entries, so an index must stay unbuilt until the cluster opens.
