@@ -107,6 +107,15 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         return entry;
     }
 
+    /// <summary>Returns a slot with a copy of the version. The slot has no owner until <see cref="Link"/>.</summary>
+    public int NewVersion(in VersionSlot version)
+    {
+        Invariant.That(version.Owner == 0, "a slot has no owner while it is being filled");
+        int slot = Versions.Allocate();
+        Versions[slot] = version;
+        return slot;
+    }
+
     /// <summary>The memory that was freed and is kept for later writes. Other threads read it as an estimate.</summary>
     public long SpareBytes => Entries.SpareBytes + Versions.SpareBytes + Keys.SpareBytes;
 
@@ -151,7 +160,6 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     {
         ref var version = ref Versions[slot];
         int older = Entries[entry].Newest;
-        version.Owner = entry;
         version.Older = older;
         if (older == 0)
         {
@@ -168,6 +176,10 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
             version.Jump = JumpPast(older, previous);
         }
         CountAdded(KeyLengthOf(entry), version);
+
+        // A reader can reach the slot through an old skip link before it is the newest version. Both stores are
+        // releases, so a reader that sees either of them also sees the slot's content.
+        Volatile.Write(ref version.Owner, entry);
         Volatile.Write(ref Entries[entry].Newest, slot);
     }
 
@@ -235,11 +247,12 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Whether a jump still leads to an older version of the same key. A slot that was freed and reused either belongs
-    /// to another key or holds a newer version.
+    /// Whether a jump still leads to an older version of the same key. A slot that was freed has no owner until it is
+    /// completely refilled, and then either belongs to another key or holds a newer version. The owner is therefore
+    /// read first and with an acquire, and the caller must read the target's other fields afterwards.
     /// </summary>
-    public static bool IsInHistory(in VersionSlot target, in VersionSlot from) =>
-        target.Owner == from.Owner && from.IsAfter(target);
+    private static bool IsInHistory(in VersionSlot target, in VersionSlot from) =>
+        Volatile.Read(in target.Owner) == from.Owner && from.IsAfter(target);
 
     /// <summary>Counts the entries whose keys are less than <paramref name="key"/>. They must be sorted.</summary>
     public int CountBelow(ReadOnlySpan<int> entries, ReadOnlySpan<byte> key)
@@ -285,11 +298,12 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         {
             ref var version = ref Versions[slot];
             if (version.Modified <= at) return slot;
+
             newer = slot;
-            int jump = version.Jump;
+            int jump = Volatile.Read(ref version.Jump);
             ref var target = ref Versions[jump];
-            slot = target.Modified > at && jump != slot && IsInHistory(target, version)
-                ? jump : Volatile.Read(ref version.Older);
+            bool canJump = IsInHistory(target, version) && target.Modified > at;
+            slot = canJump ? jump : Volatile.Read(ref version.Older);
         }
         return 0;
     }

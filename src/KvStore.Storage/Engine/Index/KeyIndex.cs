@@ -13,6 +13,12 @@ namespace KvStore.Storage.Engine.Index;
 /// before and after its read, and retries if the value has changed. The writer increments the counter after it has
 /// unlinked the slots and before it reuses them. The reader's second check also keeps the slots' memory alive for the
 /// whole read (<see cref="SlotArena{T}"/>).
+/// <para>
+/// On Arm64, the increment is a release and the reader's first load is an acquire, so a reader that sees the new value
+/// also sees that the slots are unlinked. A barrier follows the increment and another precedes the second check, so a
+/// reader that has seen any store to a reused slot also sees the new value. Only skip links are never unlinked. Their
+/// targets are validated by <see cref="VersionSlot.Owner"/>.
+/// </para>
 /// </remarks>
 internal sealed class KeyIndex
 {
@@ -172,8 +178,7 @@ internal sealed class KeyIndex
     public void Add(ReadOnlySpan<byte> key, in KeyLocation place, in VersionSlot version)
     {
         int entry = place.Entry == 0 ? _tables.NewEntry(key) : place.Entry;
-        int slot = _tables.Versions.Allocate();
-        _tables.Versions[slot] = version;
+        int slot = _tables.NewVersion(version);
         bool wasDeleted = place.Entry != 0 && _tables.NewestOf(entry).IsTombstone;
         _tables.Link(entry, slot);
         if (place.Entry == 0) _tables.Publish(key, place.Hash, entry);
@@ -192,10 +197,8 @@ internal sealed class KeyIndex
     {
         for (int i = 0; i < entries.Length; i++)
         {
-            int slot = _tables.Versions.Allocate();
-            ref var tombstone = ref _tables.Versions[slot];
-            tombstone = first;
-            tombstone.Sub += (uint)i;
+            int slot = _tables.NewVersion(first);
+            _tables.Versions[slot].Sub += (uint)i;
             _tables.Link(entries[i], slot);
             _tables.Journal.Add(slot);
         }
@@ -325,8 +328,12 @@ internal sealed class KeyIndex
     private void Reuse()
     {
         if (_freedVersions.Count + _freedEntries.Count == 0) return;
+
+        // Skip links still lead to these slots, so a reader that starts after the increment must see them as free.
+        foreach (int slot in _freedVersions) _tables.Versions[slot].Owner = 0;
         Volatile.Write(ref _reuses, _reuses + 1);
         Interlocked.MemoryBarrier();
+
         foreach (int slot in _freedVersions) _tables.Versions.Free(slot);
         foreach (int entry in _freedEntries) _tables.Free(entry);
         _freedVersions.Clear();

@@ -204,8 +204,7 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     /// <returns>The key's new entry, whose only version is the paged one.</returns>
     private int Load(ReadOnlySpan<byte> key, ulong hash, in VersionSlot version, Partition partition)
     {
-        int entry = Tables.NewEntry(key), slot = Tables.Versions.Allocate(), bytes = key.Length + version.ValueLength;
-        Tables.Versions[slot] = version;
+        int entry = Tables.NewEntry(key), slot = Tables.NewVersion(version), bytes = key.Length + version.ValueLength;
         Tables.Link(entry, slot);
         Tables.CountPaged(-1, -bytes);
         Tables.Publish(key, hash, entry);

@@ -20,7 +20,10 @@ internal struct VersionSlot
     /// range that that one was split from, and so on.
     /// </summary>
     public int Lineage;
-    /// <summary>The entry of the key that this version belongs to.</summary>
+    /// <summary>
+    /// The entry of the key that this version belongs to. It is 0 from before the slot is reused until all other fields
+    /// are set again, and also for a hidden key's version that only the journal still lists.
+    /// </summary>
     public int Owner;
     /// <summary>The key's next older version, or 0 if there is none.</summary>
     public int Older;
