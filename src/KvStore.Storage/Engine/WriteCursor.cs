@@ -88,8 +88,12 @@ public sealed class WriteCursor : IDisposable
     {
         value = default;
         var key = _page.Key(write);
-        if (!_index.TryFind(key, new Revision(_page[write].Modified - 1), out var version) || version.IsTombstone)
-            return false;
+        var isFound = _index.TryFind(key, new Revision(_page[write].Modified - 1), out var version);
+
+        // A split hides keys and drops pinned history, so the lookup proves nothing unless the pin still holds.
+        ThrowIfEnded();
+        if (!isFound || version.IsTombstone) return false;
+
         var id = IdOf(version);
         value = RangeStore.Read(ReadAlone(id), id, key);
         return true;
