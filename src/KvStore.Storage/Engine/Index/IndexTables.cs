@@ -154,9 +154,17 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Makes an initialized version slot the entry's newest version, and sets its links to older versions.
+    /// Makes an initialized version slot the entry's newest version, sets its links to older versions, and adds it to
+    /// the totals.
     /// </summary>
     public void Link(int entry, int slot)
+    {
+        LinkWithoutCounting(entry, slot);
+        CountAdded(KeyLengthOf(entry), Versions[slot]);
+    }
+
+    /// <summary>Like <see cref="Link"/>, for a version from the index pages, which the totals include.</summary>
+    public void LinkWithoutCounting(int entry, int slot)
     {
         ref var version = ref Versions[slot];
         int older = Entries[entry].Newest;
@@ -175,7 +183,6 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
             version.Depth = previous.Depth + 1;
             version.Jump = JumpPast(older, previous);
         }
-        CountAdded(KeyLengthOf(entry), version);
 
         // A reader can reach the slot through an old skip link before it is the newest version. Both stores are
         // releases, so a reader that sees either of them also sees the slot's content.
@@ -319,16 +326,18 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         LiveBytes -= keyLength + Versions[newest].ValueLength;
     }
 
+    /// <summary>Changes each total with one store, so that other threads never see an overwrite as a delete.</summary>
     private void CountAdded(int keyLength, in VersionSlot version)
     {
-        CountRecords(1, StoredRecord.BytesOf(keyLength, version.ValueLength));
+        var (keys, bytes) = version.IsTombstone ? (0, 0L) : (1, keyLength + version.ValueLength);
         if (version.Older != 0 && !Versions[version.Older].IsTombstone)
         {
-            LiveKeys--;
-            LiveBytes -= keyLength + Versions[version.Older].ValueLength;
+            keys--;
+            bytes -= keyLength + Versions[version.Older].ValueLength;
         }
-        if (version.IsTombstone) return;
-        LiveKeys++;
-        LiveBytes += keyLength + version.ValueLength;
+
+        LiveKeys += keys;
+        LiveBytes += bytes;
+        CountRecords(1, StoredRecord.BytesOf(keyLength, version.ValueLength));
     }
 }

@@ -205,8 +205,7 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     private int Load(ReadOnlySpan<byte> key, ulong hash, in VersionSlot version, Partition partition)
     {
         int entry = Tables.NewEntry(key), slot = Tables.NewVersion(version), bytes = key.Length + version.ValueLength;
-        Tables.Link(entry, slot);
-        Tables.CountPaged(-1, -bytes);
+        Tables.LinkWithoutCounting(entry, slot);
         Tables.Publish(key, hash, entry);
         partition.Keys--;
         partition.Bytes -= bytes;
