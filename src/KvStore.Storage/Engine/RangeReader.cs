@@ -8,6 +8,11 @@ namespace KvStore.Storage.Engine;
 /// Read access to the multi-version data of one range incarnation. Readers see only published revisions, may run on any
 /// thread, and do not block the apply thread, which writes through <see cref="RangeStore"/>.
 /// </summary>
+/// <remarks>
+/// A reader acquires the published revision before it enters the index, so it sees all writes up to that revision. It
+/// checks for a compaction or a split afterwards. The writer announces both before it changes the index with releases,
+/// and each lookup ends with a barrier, so a reader that has seen such a change also sees the announcement on Arm64.
+/// </remarks>
 public abstract class RangeReader
 {
     private protected readonly CachedRecordReader _records;

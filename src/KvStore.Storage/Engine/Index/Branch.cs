@@ -3,6 +3,7 @@ namespace KvStore.Storage.Engine.Index;
 /// <summary>
 /// An inner node of the B+tree. Its content is replaced as a whole, so readers need no version check. A reader that
 /// uses outdated content may reach a leaf to the left of its key, and then follows the right-sibling links.
+/// The content is stored with a release and loaded with an acquire, so its children are complete.
 /// </summary>
 internal sealed class Branch(BranchContent content)
 {

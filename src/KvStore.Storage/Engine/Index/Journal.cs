@@ -5,6 +5,10 @@ namespace KvStore.Storage.Engine.Index;
 /// sub-revision. Compaction removes writes from the front, and watches read near the end. There is one writer. A reader
 /// references its current chunk, which keeps that chunk from being garbage-collected.
 /// </summary>
+/// <remarks>
+/// A chunk's count and links are releases that follow the stores to its slots, and readers acquire them before they
+/// load a slot. A write is popped before <see cref="KeyIndex"/> announces the reuse of its version slot.
+/// </remarks>
 internal sealed class Journal
 {
     /// <summary>The number of chunks that a <see cref="Chunk.Far"/> link skips.</summary>

@@ -26,7 +26,8 @@ internal readonly record struct JournalPosition(Journal Journal, Journal.Chunk C
                 int slot = chunk.Slots[at];
                 ulong modified = tables.Versions[slot].Modified;
                 if (modified > through) return new JournalPosition(Journal, chunk, at);
-                if (modified <= after || tables.Versions[slot].Owner is not (not 0 and var owner)) continue;
+                int owner = Volatile.Read(ref tables.Versions[slot].Owner);
+                if (modified <= after || owner == 0) continue;
                 var key = tables.KeyOf(owner);
                 if (bounds is null || bounds.Value.Contains(key)) page.Add(tables.Versions[slot], key);
             }

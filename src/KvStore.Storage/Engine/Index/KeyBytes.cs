@@ -7,6 +7,10 @@ namespace KvStore.Storage.Engine.Index;
 /// Stores the bytes of all keys in chunks. A reference packs a key's position and length into one word, so that readers
 /// load it atomically. A long key has its own chunk.
 /// </summary>
+/// <remarks>
+/// A chunk and a key's bytes are stored before the release of the reference, which readers acquire. A reader detects
+/// the reuse of freed bytes as it does that of slots (<see cref="KeyIndex"/>).
+/// </remarks>
 internal sealed class KeyBytes
 {
     private const int ChunkBits = 15;

@@ -372,7 +372,7 @@ internal sealed class KeyIndex
             int slot = entry == 0 ? 0 : VersionAt(entry, revision <= dropped ? Oldest : revision);
             bool isFound = false;
             for (; slot != 0 && _tables.Versions[slot].Modified == revision.Value && !isFound;
-                 slot = _tables.Versions[slot].Older)
+                 slot = Volatile.Read(ref _tables.Versions[slot].Older))
                 isFound = _tables.Versions[slot].Sub == sub && _tables.Versions[slot].Lineage == lineage;
             var presence = PresenceOf(entry, isFound);
             if (StillAt(reuses)) return presence;

@@ -7,6 +7,10 @@ namespace KvStore.Storage.Engine.Index;
 /// independently, so a resize pauses the writer only briefly. There is one writer. A reader loads a shard's table once
 /// and sees every entry that was published before that.
 /// </summary>
+/// <remarks>
+/// Each change is one release store of a slot or of a filled table, and readers load both with acquires, so they see an
+/// entry only after its key and its first version. Slots never move within a table, so a probe cannot pass its entry.
+/// </remarks>
 internal sealed class KeyMap
 {
     private const int Shards = 256;

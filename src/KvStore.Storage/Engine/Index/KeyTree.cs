@@ -334,15 +334,16 @@ internal sealed class KeyTree(IKeySource keys)
 
     /// <summary>
     /// Returns the first position whose key is at least <paramref name="key"/>. During a concurrent write, the result
-    /// may be wrong, but it is never out of bounds.
+    /// may be wrong, but it is never out of bounds. The count and the entry numbers are loaded with acquires, because
+    /// they are used before the leaf's version is checked (<see cref="Arena.SlotArena{T}"/>).
     /// </summary>
     private int LowerBound(Leaf leaf, ReadOnlySpan<byte> key)
     {
-        int low = 0, high = Math.Min(leaf.Count, Leaf.Capacity), skip = leaf.Skip;
+        int low = 0, high = Math.Min(Volatile.Read(ref leaf.Count), Leaf.Capacity), skip = leaf.Skip;
         if (high == 0) return 0;
         if (skip > 0)
         {
-            var shared = keys.KeyOf(leaf.Entries[0]);
+            var shared = KeyAt(leaf, 0);
             int order = key[..Math.Min(skip, key.Length)].SequenceCompareTo(shared[..Math.Min(skip, shared.Length)]);
             if (order != 0) return order < 0 ? 0 : high;
         }
@@ -351,12 +352,14 @@ internal sealed class KeyTree(IKeySource keys)
         {
             int middle = (low + high) >>> 1;
             uint found = leaf.Marks[middle];
-            bool isBelow = found != mark ? found < mark : keys.KeyOf(leaf.Entries[middle]).SequenceCompareTo(key) < 0;
+            bool isBelow = found != mark ? found < mark : KeyAt(leaf, middle).SequenceCompareTo(key) < 0;
             if (isBelow) low = middle + 1;
             else high = middle;
         }
         return low;
     }
+
+    private ReadOnlySpan<byte> KeyAt(Leaf leaf, int position) => keys.KeyOf(Volatile.Read(ref leaf.Entries[position]));
 }
 
 /// <summary>Resolves an entry number to its key.</summary>

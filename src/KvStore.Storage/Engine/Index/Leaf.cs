@@ -8,6 +8,11 @@ namespace KvStore.Storage.Engine.Index;
 /// it in place between <see cref="BeginChange"/> and <see cref="EndChange"/>, and a reader copies the data it needs and
 /// then checks that the version is unchanged. Code inside a change must not allocate, block or invoke callbacks.
 /// </summary>
+/// <remarks>
+/// On Arm64, a write barrier puts the odd version before the changes, and a read barrier puts the reader's loads before
+/// its check, so a reader that has seen any change also sees another version. The even version is a release that the
+/// reader acquires, so a reader that starts after a change sees all of it.
+/// </remarks>
 internal sealed class Leaf(byte[] low)
 {
     /// <summary>Each entry has one bit in <see cref="Live"/>.</summary>

@@ -12,7 +12,8 @@ namespace KvStore.Storage.Engine.Index;
 /// <remarks>
 /// A reader looks in memory first and in the pages second. It cannot miss a key, because a key is written to the pages
 /// before it is removed from memory. If the pages return a version newer than the reader's revision, that revision was
-/// compacted during the read, which the caller must check for.
+/// compacted during the read, which the caller must check for. On Arm64, the removal is a release and the lookup in
+/// memory ends with a read barrier, so a reader that has seen the removal also sees the new pages.
 /// </remarks>
 internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyIndex resident, PagedKeys? loaded)
 {

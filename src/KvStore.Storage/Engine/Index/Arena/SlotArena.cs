@@ -12,7 +12,8 @@ namespace KvStore.Storage.Engine.Index.Arena;
 /// <remarks>
 /// Slots are accessed through pointers, because an array access would first load the array's header from another cache
 /// line (docs/internals/decisions/record-store.md). The caller must therefore keep the arena alive while it uses a
-/// slot.
+/// slot. A reader must load a slot's number with an acquire, even in a read that it will discard. Otherwise, an Arm64
+/// processor may load the table of chunks first, and that table may lack the slot's chunk.
 /// </remarks>
 internal sealed unsafe class SlotArena<T> where T : unmanaged
 {
@@ -97,5 +98,8 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
             Volatile.Write(ref _chunks, larger);
         }
         Volatile.Write(ref _chunks[_chunkCount++], chunk);
+
+        // A release does not hold back later stores, and some slot numbers are stored without a release of their own.
+        Volatile.WriteBarrier();
     }
 }

@@ -8,7 +8,8 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// <remarks>
 /// Concurrent writes cannot hide a key. If a key is loaded into memory during the read, it is found with the same
 /// version either in memory or among the candidates. If a key is moved out of memory, its partition's pages are
-/// replaced first, which the read detects and then starts again.
+/// replaced first, which the read detects and then starts again. On Arm64, the stores that remove a key from
+/// memory are releases or follow a write barrier, and <see cref="PartitionView.IsCurrent"/> begins with a read barrier.
 /// </remarks>
 internal sealed class MergedScan
 {

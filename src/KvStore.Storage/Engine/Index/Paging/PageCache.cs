@@ -7,7 +7,8 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// <remarks>
 /// A cache hit takes no lock. The reader first pins the frame and then checks that the page's run still refers to it.
 /// An eviction first clears that reference and then claims the frame only if it is not pinned. In a race, either the
-/// reader sees the cleared reference or the eviction sees the pin.
+/// reader sees the cleared reference or the eviction sees the pin. This needs a full barrier between the store and the
+/// load on each side, which the interlocked operations on the pin count provide, also on Arm64.
 /// </remarks>
 internal sealed class PageCache
 {

@@ -132,7 +132,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
             (problem, cause) = (failure.Message, failure);
         }
         // Discard the result if the run was released during the read, because another run may have overwritten its
-        // space.
+        // space. The barrier keeps the loads of the pages from following that of the flag.
+        Volatile.ReadBarrier();
         if (run.IsReleased) return false;
         if (problem is null) return true;
         Discard();
