@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index.Arena;
@@ -108,6 +109,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>Returns a slot with a copy of the version. The slot has no owner until <see cref="Link"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int NewVersion(in VersionSlot version)
     {
         Invariant.That(version.Owner == 0, "a slot has no owner while it is being filled");
@@ -164,6 +166,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>Like <see cref="Link"/>, for a version from the index pages, which the totals include.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void LinkWithoutCounting(int entry, int slot)
     {
         ref var version = ref Versions[slot];
@@ -330,10 +333,11 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     private void CountAdded(int keyLength, in VersionSlot version)
     {
         var (keys, bytes) = version.IsTombstone ? (0, 0L) : (1, keyLength + version.ValueLength);
-        if (version.Older != 0 && !Versions[version.Older].IsTombstone)
+        ref var replaced = ref Versions[version.Older];
+        if (version.Older != 0 && !replaced.IsTombstone)
         {
             keys--;
-            bytes -= keyLength + Versions[version.Older].ValueLength;
+            bytes -= keyLength + replaced.ValueLength;
         }
 
         LiveKeys += keys;
