@@ -43,3 +43,23 @@ jobs:
           name: failed-fault-runs
           path: jepsen/results
           if-no-files-found: ignore
+
+  # Arm64 reorders loads and stores that x64 keeps in order. Only tests with real threads can observe that.
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
+    env:
+      KV_STRICT: "yes"
+      RunAnalyzers: false # The job on x64 runs them.
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v6
+        with:
+          global-json-file: global.json
+      - name: Test the readers that take no locks
+        run: >-
+          dotnet test tests/KvStore.Storage.Tests -c Release
+          --filter "FullyQualifiedName~.Interleaving.|FullyQualifiedName~BesideReadersTests"
+          -- RunConfiguration.TreatNoTestsAsError=true
