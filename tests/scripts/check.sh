@@ -86,6 +86,8 @@ test_interrupted() {
 
 contents() { admin keyspace list | cut -f 1; for each in default etcd; do admin export '' --keyspace $each; done; admin locks; }
 is_unchanged() { [ "$(contents)" = "$before" ]; }
+# The cluster drops the index of a keyspace beside the keyspace, so its range can outlast the check for a moment.
+has_no_range_of_a_check() { local ranges; ranges=$(admin range list) && [[ $ranges != *kvstore-check-* ]]; }
 
 test_running() {
   local signed_in keyspace leader gap
@@ -111,6 +113,7 @@ test_running() {
   finishes_with 0
   gap=$(grep -o '"gap_ms": *[0-9]*' out | tr -dc '0-9\n' | sort -n | tail -n 1)
   [ "$gap" -ge 2500 ] || fail "the longest gap is only $gap ms"
+  grep -q '"operation": *"book"' out || fail "the check booked no seats"
   ! grep -q sesame running.html || fail "the report contains the password"
   is_unchanged || fail "the check has changed the cluster: $(contents)"
   echo "= a gap of $gap ms"
@@ -121,13 +124,19 @@ test_running() {
   finishes_with 137
   within 120 left_nothing
   is_unchanged || fail "a killed check has changed the cluster: $(contents)"
+  within 120 has_no_range_of_a_check
 
   if [ "${KV_TEST_SIZE:-}" = full ]; then
-    exits_with 0 "${tested[@]}" check "${signed_in[@]}" --etcd --time 3s --report running.html
+    exits_with 0 "${tested[@]}" check "${signed_in[@]}" --etcd --time 3s --report running.html --output json
+    grep -q '"workload": *"seats"' out || fail "the JSON output does not name the workload that was left out"
     quietly admin role add manager
     quietly admin role grant manager admin --on cluster
     quietly admin user add manager --role manager --with-password <password
     exits_with 8 "${tested[@]}" check "${signed_in[@]/#operator/manager}"
+    quietly admin role grant manager readwrite --all --keyspace '*'
+    quietly admin role grant manager readwrite --locks 'of '
+    exits_with 0 "${tested[@]}" check "${signed_in[@]/#operator/manager}" --time 3s --report running.html
+    grep -q 'no seat twice' out || fail "a restricted user booked no seats"
     start "${signed_in[@]}" --time 10m
     kill -KILL "$(runner)"
     finishes_with 1
@@ -152,6 +161,7 @@ test_etcd() {
   local signed_in=(--etcd --endpoints "${url#http://}" --user root --timeout 60s --report etcd.html)
   KVCTL_CA=kvstore.crt KVCTL_PASSWORD=secret exits_with 0 "${tested[@]}" check "${signed_in[@]}" --time 3s
   same "$(tail -n 1 out)" Linearizable "the verdict"
+  grep -q '^Left out: the workload seats .*no indexes' out || fail "the check does not say that it booked no seats"
   same "$(etcdctl --user root:secret get --prefix '' | paste -s -d ' ')" "a/etcd/0-0 kept" "the keys of etcd"
 
   # A store that stops for good gives no pass, and the output names the keys that remain.

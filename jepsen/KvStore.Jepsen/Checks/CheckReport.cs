@@ -7,14 +7,17 @@ using KvStore.Shared.Checks;
 namespace KvStore.Jepsen.Checks;
 
 /// <summary>Writes the report of <c>kvctl check</c>, and keeps the evidence of a run that did not pass.</summary>
-internal sealed class CheckReport(CheckRequest request, RunOptions options, RunResult result)
+internal sealed class CheckReport(CheckRequest request, CheckPlan plan, RunOptions options, RunResult result)
 {
     private readonly IReadOnlyList<CallGap> _gaps = CallGaps.Of(result.Entries, result.Faults, options.Workload.Name);
     private readonly List<string> _failures = [];
 
-    private IReadOnlyList<(string Faults, string Reason)> LeftOut => options.Store is null
+    private IReadOnlyList<(string Faults, string Reason)> FaultsLeftOut => options.Store is null
         ? [.. result.Skipped, ("power cuts, disk faults and packet loss", "they need root and tools/jepsen")]
         : [("all faults", "the check does not disturb a running cluster")];
+
+    private IReadOnlyList<(string Name, string Reason)> LeftOut =>
+        [.. FaultsLeftOut, .. plan.LeftOut.Select(each => ($"the workload {each.Workload}", each.Reason))];
 
     private IEnumerable<CallGap> Outages => _gaps.Where(gap => !gap.WaitsForOthers);
 
@@ -48,14 +51,14 @@ internal sealed class CheckReport(CheckRequest request, RunOptions options, RunR
                 ? result.Evidence.TrimEnd() : null,
             $"{completed} operations completed, {failed} failed and {unknown} have an unknown outcome.",
             $"Faults: {Faults()}",
-            .. LeftOut.Select(each => $"Left out: {each.Faults} ({each.Reason})"),
+            .. LeftOut.Select(each => $"Left out: {each.Name} ({each.Reason})"),
             Outages.Any() ? "Longest gap for each kind of call:" : null,
             .. Outages.Select(gap => $"  {gap with { Faults = [] }}"),
             report, kept, explanation, $"{result.Verdict}",
         ];
         var findings = new CheckFindings($"{result.Verdict}", explanation, string.Join('\n', lines.OfType<string>()),
             completed, failed, unknown, result.Faults.Count,
-            [.. LeftOut.Select(each => new CheckOmission(each.Faults, each.Reason))],
+            [.. FaultsLeftOut.Select(each => new CheckOmission(each.Faults, each.Reason))], [.. plan.LeftOut],
             [.. Outages.Select(gap =>
                 new CheckGap(gap.Workload, gap.Op, (long)gap.Length.TotalMilliseconds, gap.Begin / 1_000_000))]);
         return new(findings, _failures.Count == 0 ? null : new(CheckFailureKind.Other, string.Join(' ', _failures)));
@@ -85,8 +88,7 @@ internal sealed class CheckReport(CheckRequest request, RunOptions options, RunR
             Tested =
             [
                 ("Store", store),
-                .. (options.Store is RunningEtcd ? [options.Workload] : BasicWorkloads.All)
-                    .Select(workload => ($"Workload {workload.Name}", workload.Summary)),
+                .. plan.Workloads.Select(workload => ($"Workload {workload.Name}", workload.Summary)),
                 ("Clients", $"{options.Clients}, with at most {request.Rate} operations per second together"
                     + (request.ReadsStale ? ", and with stale reads" : "")),
                 ("Faults", Faults()), ("Seed", $"{request.Seed}"),

@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Checks;
 /// <summary>The run behind <c>kvctl check</c>, which leaves only its report behind.</summary>
 internal sealed class InstalledCheck(CheckRequest request, TextWriter progress)
 {
-    private const int Clients = 6;
+    private const int Nodes = 3, Clients = 6;
     /// <summary>Under faults, a stale read returns an outdated value once in a few hundred operations.</summary>
     private const int OperationsForViolation = 3000;
     private const string PlatformVariable = "KVSTORE_PLATFORM";
@@ -54,22 +54,25 @@ internal sealed class InstalledCheck(CheckRequest request, TextWriter progress)
     {
         CheckReport.RequireWritable(request.ReportFile);
         scratch.Create();
-        var options = Options(scratch.Path);
-        var store = _store is null
-            ? $"a temporary KvStore cluster of {options.Nodes} nodes" : await _store.PrepareAsync(cancellationToken);
+
+        var (store, plan) = _store is null
+            ? ($"a temporary KvStore cluster of {Nodes} nodes", CheckPlan.Complete)
+            : await _store.PrepareAsync(cancellationToken);
+        var options = Options(scratch.Path, plan);
+
         progress.WriteLine($"Checking {store} for {request.Time.TotalSeconds:0.#} s, "
             + (_store is null ? "under faults." : "without injecting faults."));
         var (result, judgement) = await JepsenRun.ExecuteAsync(options, progress, cancellationToken);
-        return new CheckReport(request, options, result).Write(store, judgement);
+        return new CheckReport(request, plan, options, result).Write(store, judgement);
     }
 
-    private RunOptions Options(string directory)
+    private RunOptions Options(string directory, CheckPlan plan)
     {
-        var etcd = _store as RunningEtcd;
         return new RunOptions
         {
-            Workload = etcd?.Workload ?? BasicWorkloads.All.Aggregate(WorkloadList.Combine),
-            RequiredOperations = etcd is null ? BasicWorkloads.Writes : ["cas", "get"],
+            Workload = plan.Workloads.Aggregate(WorkloadList.Combine),
+            RequiredOperations = plan.RequiredOperations,
+            Nodes = Nodes,
             WantedOperations = request.ReadsStale && _store is null ? OperationsForViolation : 0,
             Nemeses = _store is null ? [new KillNemesis(), new PauseNemesis(), new PartitionNemesis()] : [],
             Store = _store, Server = request.Server ?? "", Directory = directory, Clients = Clients, PacesKills = true,

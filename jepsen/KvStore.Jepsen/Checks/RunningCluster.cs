@@ -1,6 +1,8 @@
 using KvStore.Client;
 using KvStore.Jepsen.Runs;
+using KvStore.Jepsen.Workloads.Indexes;
 using KvStore.Shared.Checks;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Jepsen.Checks;
 
@@ -18,7 +20,7 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
 
     public string RemovalCommand => $"kvctl keyspace drop {keyspace} --yes";
 
-    public async Task<string> PrepareAsync(CancellationToken cancellationToken)
+    public async Task<(string Description, CheckPlan Plan)> PrepareAsync(CancellationToken cancellationToken)
     {
         await using var client = await KvClient.ConnectAsync([target.Endpoints], AdminOptions(), cancellationToken);
         try
@@ -37,8 +39,10 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
         await SplitAsync(client, cancellationToken);
         var map = await client.Cluster.MapAsync(cancellationToken);
         var groups = map.Ranges.Where(range => range.Keyspace == keyspace).DistinctBy(range => range.Group).Count();
-        return $"the KvStore cluster at {target.Endpoints} (keyspace {keyspace}, in "
+        var description = $"the KvStore cluster at {target.Endpoints} (keyspace {keyspace}, in "
             + $"{(groups == 1 ? "one Raft group" : $"{groups} Raft groups")})";
+
+        return (description, await BeginIndexAsync(client, map.ClusterVersion, cancellationToken));
     }
 
     public KvClient CreateClient(KvClientOptions options)
@@ -115,6 +119,26 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
                 // A group is unavailable, or takes part in another move.
                 await Task.Delay(RetryPause, cancellationToken);
             }
+        }
+    }
+
+    /// <summary>Starts the build of the check's index, which the drop of the keyspace removes again.</summary>
+    /// <returns>The workloads that can run, depending on whether the cluster has accepted the index.</returns>
+    private async Task<CheckPlan> BeginIndexAsync(KvClient client, int version, CancellationToken cancellationToken)
+    {
+        // The nodes of such a cluster may not know the call.
+        if (!ClusterFeature.Indexes.IsEnabledAt(version))
+            return CheckPlan.WithoutIndex(
+                $"the cluster version is {version}, and indexes require version {ClusterFeature.Indexes.Version}");
+
+        try
+        {
+            await client.Keyspace(keyspace).Indexes.BeginCreateAsync(SeatWorkload.Index, cancellationToken);
+            return CheckPlan.Complete;
+        }
+        catch (KvException e) when (e is KvPreconditionFailedException or KvPermissionDeniedException)
+        {
+            return CheckPlan.WithoutIndex($"the cluster has refused its index: {e.Message.TrimEnd('.')}");
         }
     }
 

@@ -22,12 +22,12 @@ internal sealed class RunningEtcd(CheckTarget target, string name, bool mayExist
     private readonly string _prefix = $"{target.EtcdPrefix}{name}/";
     private bool _mayExist = mayExist;
 
-    public WorkloadKind Workload => new("etcd", "gets, puts and compare-and-swap transactions at any endpoint",
+    private WorkloadKind Workload => new("etcd", "gets, puts and compare-and-swap transactions at any endpoint",
         () => new EtcdRegisterWorkload(_access.Connect, _prefix), HistoryCheckResult.ByChecker);
 
     public string RemovalCommand => $"etcdctl del --prefix {_prefix}";
 
-    public async Task<string> PrepareAsync(CancellationToken cancellationToken)
+    public async Task<(string Description, CheckPlan Plan)> PrepareAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -46,7 +46,7 @@ internal sealed class RunningEtcd(CheckTarget target, string name, bool mayExist
                     $"{failure} Check --endpoints, and with TLS also --ca and --cert.");
         }
         _mayExist = true;
-        return $"the etcd API at {target.Endpoints} (prefix {_prefix})";
+        return ($"the etcd API at {target.Endpoints} (prefix {_prefix})", CheckPlan.ForEtcd(Workload));
     }
 
     /// <summary>The workload has its own connections, so this client never connects.</summary>

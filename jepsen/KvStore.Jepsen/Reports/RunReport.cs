@@ -22,7 +22,7 @@ internal sealed record RunReport
     /// <summary>The settings of the run, such as the store, the workloads and the seed.</summary>
     public IReadOnlyList<(string Name, string Value)> Tested { get; init; } = [];
 
-    /// <summary>The kinds of fault that were not injected.</summary>
+    /// <summary>The kinds of fault that were not injected, and the workloads that did not run.</summary>
     public IReadOnlyList<(string Name, string Reason)> LeftOut { get; init; } = [];
 
     /// <summary>The shell command that repeats the run.</summary>

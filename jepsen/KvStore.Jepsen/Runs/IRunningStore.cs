@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Jepsen.Checks;
 
 namespace KvStore.Jepsen.Runs;
 
@@ -9,8 +10,8 @@ internal interface IRunningStore
     string RemovalCommand { get; }
 
     /// <summary>Reserves the place for the run's keys, and verifies that the clients may use it.</summary>
-    /// <returns>A description of the store and that place, for the report.</returns>
-    Task<string> PrepareAsync(CancellationToken cancellationToken);
+    /// <returns>A description of the store and that place, for the report, and the workloads to run.</returns>
+    Task<(string Description, CheckPlan Plan)> PrepareAsync(CancellationToken cancellationToken);
 
     /// <summary>Adds the credentials and the keyspace to the options, and returns a client.</summary>
     KvClient CreateClient(KvClientOptions options);

@@ -1,4 +1,5 @@
 using KvStore.Jepsen.Workloads.AcrossRanges;
+using KvStore.Jepsen.Workloads.Indexes;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -29,9 +30,13 @@ internal static class BasicWorkloads
         CallsWaitForOthers = true,
     };
 
-    public static IReadOnlyList<WorkloadKind> All { get; } = [Cas, CrossAppend, Lease, Lock];
+    public static WorkloadKind Seats { get; } = new("seats",
+        "pairs of transactions that find a seat free through an index query, of which only one may book it",
+        () => new SeatWorkload(), SeatHistory.Judge);
+
+    public static IReadOnlyList<WorkloadKind> All { get; } = [Cas, CrossAppend, Lease, Lock, Seats];
 
     /// <summary>One write of each workload, without which that workload has tested nothing.</summary>
     public static IReadOnlyList<string> Writes { get; } =
-        ["cas", TransactionOperations.Op, LeaseHistory.Put, LockHistory.Write];
+        ["cas", TransactionOperations.Op, LeaseHistory.Put, LockHistory.Write, SeatHistory.Book];
 }

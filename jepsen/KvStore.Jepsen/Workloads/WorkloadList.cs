@@ -73,6 +73,7 @@ internal static class WorkloadList
             () => new RestoreWorkload(new UpdatesWorkload(), UpdatesWorkload.ReadStateAsync), UpdatesHistory.Judge),
         new("indexes", "writes, races and queries on secondary indexes",
             () => new IndexWorkload(), IndexHistory.Judge),
+        BasicWorkloads.Seats,
         new("collection", "writes of a collection with client-side indexes, and snapshots of its entries",
             () => new CollectionWorkload(), CollectionHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",

@@ -166,7 +166,9 @@ internal sealed class CheckCommand
             ("gaps", CommandOutput.List(["workload", "operation", "gap_ms", "at_ms"],
                 findings.Gaps.Select(gap =>
                     (object?[])[gap.Workload, gap.Operation, gap.Milliseconds, gap.AtMilliseconds]))),
-            ("seed", request.Seed), ("report", request.ReportFile)));
+            ("seed", request.Seed), ("report", request.ReportFile),
+            ("left_out_workloads", CommandOutput.List(["workload", "reason"],
+                findings.LeftOutWorkloads.Select(each => (object?[])[each.Workload, each.Reason])))));
     }
 
     /// <summary>Prefers double quotes, which the shells of Windows also remove.</summary>

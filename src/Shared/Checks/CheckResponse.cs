@@ -11,10 +11,13 @@ internal sealed record CheckResponse(CheckFindings? Findings, CheckFailure? Fail
 /// <param name="Explanation">The cause of an unknown verdict and its remedy, or null.</param>
 /// <param name="Text">All findings for a terminal. The last line is the verdict.</param>
 /// <param name="LeftOut">The faults that were not injected, each with the reason.</param>
+/// <param name="LeftOutWorkloads">The workloads that the store cannot run, each with the reason.</param>
 internal sealed record CheckFindings(string Verdict, string? Explanation, string Text, long Completed, long Failed,
-    long Unknown, int Faults, CheckOmission[] LeftOut, CheckGap[] Gaps);
+    long Unknown, int Faults, CheckOmission[] LeftOut, CheckWorkloadOmission[] LeftOutWorkloads, CheckGap[] Gaps);
 
 internal sealed record CheckOmission(string Faults, string Reason);
+
+internal sealed record CheckWorkloadOmission(string Workload, string Reason);
 
 /// <summary>The longest time for which one kind of call did not succeed, and when that time began.</summary>
 internal sealed record CheckGap(string Workload, string Operation, long Milliseconds, long AtMilliseconds);

@@ -9,6 +9,7 @@ check_passes() {
   exits_with 0 "${tested[@]}" check "${check_options[@]}"
   same "$(tail -n 1 out)" Linearizable "the verdict"
   grep -Eq '^Faults: [0-9]+ kills?, [0-9]+ partitions?' out || fail "the check injected no faults"
+  grep -q 'through an index query, and no seat twice' out || fail "the check booked no seats"
   grep -q Linearizable kvctl-check-*.html || fail "the check wrote no report"
   rm kvctl-check-*.html
 }
