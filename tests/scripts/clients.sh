@@ -21,7 +21,7 @@ if [ "${1:-}" = --release ]; then
   sdks=$release_root
   shift 2
   cp -p "$root"/tests/KvStore.SdkPeer/*.cs{,proj} "$sdks/tests/KvStore.SdkPeer"
-  [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks/tests/KvStore.SdkPeer/IndexCommands.cs"
+  [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks"/tests/KvStore.SdkPeer/{Index,OpenTransaction}Commands.cs
   [ -e "$sdks/src/KvStore.Client/KvEditExtensions.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/RecordCommands.cs"
   [ -e "$sdks/src/KvStore.Client/IKvScheduledJobHandler.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/JobCommands.cs"
   [ -e "$sdks/src/KvStore.Collections/KvTenantCollection.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/TenantCommands.cs"
@@ -74,7 +74,7 @@ run_kvctl user init kvctl
 run_kvctl user add app --role admin --with-password <.kvstore/certs/app.password
 export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
 
-cp -r "$root"/clients/typescript/test/{driver,generated}.ts "$root"/tests/clients/* .
+cp -r "$root"/clients/typescript/test/{driver,open-transactions,generated}.ts "$root"/tests/clients/* .
 tsc=("$node_tools/.bin/tsc" --strict --skipLibCheck --target es2022 --module nodenext --types node)
 run_suite() {
   SECURE_PORT=$base_port PLAIN_PORT=$plain_port DOTNET_DRIVER=$peer \

@@ -8,6 +8,7 @@ import {
 } from "@kvstore/client";
 // A named import would fail with the SDK of an earlier release.
 import * as sdk from "@kvstore/client";
+import { openTransactionCommands } from "./open-transactions.js";
 
 /** The named arguments of all commands. Times are seconds. */
 interface Options {
@@ -392,6 +393,7 @@ function newCommands() {
     ...recordCommands(client),
     ...coordinationCommands(client, held),
     ...jobCommands(client, held),
+    ...openTransactionCommands(client),
     connect(endpoints: string[], { timeout, attempt_timeout, keyspace, authority, user, password = "" }: Options) {
       kv = new Client(endpoints, {
         timeoutMs: ms(timeout), attemptTimeoutMs: ms(attempt_timeout), keyspace, authorityFile: authority,

@@ -13,7 +13,7 @@ class Lane(Enum):
 
     QUICK = 4
     WAITING = 100
-    """The scenario mostly waits for a TTL or a timeout."""
+    """The scenario mostly waits for a TTL, a timeout or a keyspace that others use too."""
     SECURE = 1
     """The scenario has the secure cluster, or the ports of `Sites`, to itself."""
 

@@ -12,10 +12,10 @@ from typing import Any
 import kvstore
 
 from .calling import run_blocking
-from .jobs import JobCommands
+from .open_transactions import OpenTransactionCommands
 
 IS_BLOCKING = sys.argv[1] == "blocking"
-clients = defaultdict[str, JobCommands](lambda: JobCommands(IS_BLOCKING))
+clients = defaultdict[str, OpenTransactionCommands](lambda: OpenTransactionCommands(IS_BLOCKING))
 output = threading.Lock()
 
 
@@ -30,7 +30,7 @@ def describe(error: BaseException) -> dict[str, object]:
     return {"code": "UNEXPECTED", "message": "".join(traceback.format_exception(error))}
 
 
-async def answer(commands: JobCommands, request: dict[str, Any]) -> None:
+async def answer(commands: OpenTransactionCommands, request: dict[str, Any]) -> None:
     try:
         reply = {"result": await getattr(commands, request["command"])(*request["args"], **request["options"])}
     except (Exception, asyncio.CancelledError) as error:

@@ -1,0 +1,47 @@
+"""Runs the schedule of every classic anomaly with every kind of read, within one Raft group and across two."""
+
+from itertools import product
+
+from harness.scenario import Lane, scenario
+from harness.stage import Stage
+
+from .isolation.history import find_violation
+from .isolation.interleaving import Interleaving
+from .isolation.layouts import ACROSS_GROUPS, KEYSPACE, WITH_EXTRA_KEY, WITHIN_GROUP, exclusive_keyspace
+from .isolation.schedules import ANOMALIES, racing_schedules
+from .isolation.table import Reader, Table, read_by_index, read_by_keys, read_by_scan
+
+CASES = [
+    *product([ACROSS_GROUPS, WITHIN_GROUP], ANOMALIES.items()),
+    # The rivals lock different keys in the other group, so only the last step of their commits can find the conflict.
+    *product([WITH_EXTRA_KEY], racing_schedules().items()),
+]
+
+
+def assert_no_anomaly(stage: Stage, read: Reader) -> None:
+    with exclusive_keyspace():
+        clients = {number: stage.connect(keyspace=KEYSPACE) for number in (1, 2, 3)}
+
+        for layout, (anomaly, steps) in CASES:
+            table = Table(layout)
+            table.replace_previous_table()
+
+            history = Interleaving(clients, table, read).run(steps)
+
+            violation = find_violation(history, table.stored_rows())
+            assert not violation, f"{anomaly}; {layout.name}: {violation} {history}"
+
+
+@scenario(Lane.WAITING)
+def transactions_that_get_keys_show_no_anomaly(stage: Stage) -> None:
+    assert_no_anomaly(stage, read_by_keys)
+
+
+@scenario(Lane.WAITING)
+def transactions_that_scan_show_no_anomaly(stage: Stage) -> None:
+    assert_no_anomaly(stage, read_by_scan)
+
+
+@scenario(Lane.WAITING)
+def transactions_that_query_an_index_show_no_anomaly(stage: Stage) -> None:
+    assert_no_anomaly(stage, read_by_index)
