@@ -138,8 +138,8 @@ export class Transaction {
   put(key: Bytes, value: Bytes, expiry: PutExpiry = {}): void {
     const earlier = this.#writes.get(toBinary(key));
     // The server sees only the last write of each key, so the TTL to keep may be that of an earlier write.
-    const { ttlMs, lease, keepTtl } = earlier && expiry.keepTtl ? { ...expiry, ...ttlAfter(earlier) } : expiry;
-    this.#write(key, { put: { key: copy(key), value: copy(value), ttlMs, lease, keepTtl } });
+    const { ttlMs = expiry.ttlMs, keepTtl } = earlier && expiry.keepTtl ? ttlAfter(earlier) : expiry;
+    this.#write(key, { put: { key: copy(key), value: copy(value), ttlMs, lease: expiry.lease, keepTtl } });
   }
 
   /** Stores a value as JSON at the commit. */

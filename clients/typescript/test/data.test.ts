@@ -129,3 +129,11 @@ test("keepTtl keeps the TTL of an earlier write in the same transaction", async 
   });
   expect((await kv.get("ttl/kept"))?.ttlMs).toBeGreaterThan(0);
 });
+
+test("keepTtl falls back to its own TTL if an earlier write in the same transaction has none", async () => {
+  await kv.transaction(tx => {
+    tx.put("ttl/fallback", "1");
+    tx.put("ttl/fallback", "2", { keepTtl: true, ttlMs: 600_000 });
+  });
+  expect((await kv.get("ttl/fallback"))?.ttlMs).toBeGreaterThan(0);
+});
