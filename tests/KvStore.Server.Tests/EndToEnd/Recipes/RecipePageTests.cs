@@ -40,7 +40,8 @@ public sealed class RecipePageTests(SingleNode node)
         var sample =
             File.ReadAllLines(
                 Path.Combine(TestPaths.Root, "tests/KvStore.Server.Tests/EndToEnd/Recipes/RecipeSnippets.cs"))
-                .Select(line => line.Trim()).ToHashSet();
+                .Select(line => line.Trim().Replace("say(", "Console.WriteLine(", StringComparison.Ordinal))
+                .ToHashSet();
         var blocks =
             File.ReadAllText(Path.Combine(TestPaths.Root, "docs", "guide", "recipes.md")).Split("```csharp\n").Skip(1)
                 .Select(rest => rest[..rest.IndexOf("```", StringComparison.Ordinal)]).ToList();
