@@ -31,6 +31,10 @@ internal static class MetamorphicCommand
     public static Task<int> RunAsync(string[] words)
     {
         SimulatedAmbient.InstallRealClock();
+
+        // The SDK cannot reference Plants.
+        AppContext.SetData("KvStore.Planted", new Func<string, bool>(bug => Plants.Has(Plants.Parse(bug)[0].Number)));
+
         return words switch
         {
             ["contention", .. var options] => SeedsCommand.RunAsync("contention", options, ContentionRun.RunAsync),
@@ -46,8 +50,6 @@ internal static class MetamorphicCommand
     {
         if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
             throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
-        // The SDK cannot reference Plants.
-        AppContext.SetData("KvStore.Planted", new Func<string, bool>(bug => Plants.Has(Plants.Parse(bug)[0].Number)));
         if (parsed.GetValue(PlantsOption) is { } names)
             return PlantCommand.CheckAsync(names, parsed.GetValue(RepinOption), bug => bug.IsMetamorphic, RunAsync);
         if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));

@@ -90,7 +90,7 @@ options_exist() {
   esac
   (cd "$checkout" && "${words[@]}") >"$home/out" 2>"$home/err" </dev/null || code=$?
   case ${words[0]} in
-    tools/simulate) [ $code -lt 2 ] || fail "exit code $code: ${words[*]}" ;;
+    tools/simulate) [ $code -eq 0 ] || fail "exit code $code: ${words[*]}" ;;
     *) grep -qx -- "--server $home/none: there is no such file" "$home/err" || fail "refused for another reason than its server: ${words[*]}" ;;
   esac
 }
@@ -199,7 +199,7 @@ done
 if [ -s "$home/simulations" ]; then
   page="the simulations" code=0
   sort -u "$home/simulations" | tools/simulate --batch >"$home/out" 2>"$home/err" || code=$?
-  [ $code -lt 2 ] || fail "exit code $code"
+  [ $code -eq 0 ] || fail "exit code $code"
 fi
 echo "= $commands commands"
 [ $# -eq 0 ] || exit 0
