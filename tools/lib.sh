@@ -217,7 +217,8 @@ planted_metamorphic=$planted/tests/KvStore.Metamorphic/bin/Release/net10.0/KvSto
 # build_planted OUTPUT PROJECT: builds the project from a copy of the sources that contains the planted bugs.
 build_planted() {
   local tool=$root/tests/KvStore.Planting/bin/Release/net10.0/KvStore.Planting.dll
-  stale "$1" "$root/src" "$root/tools/Shared" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
+  stale "$1" "$root/src" "$root/tools/Shared" "$root"/jepsen/KvStore.{Linearizability,Jepsen/Workloads} \
+    "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
   echo "Building $2 with planted bugs …" >&2
   # tools/test has built this tool with the solution.
   [ -n "${KV_RUN_DIRECTORY:-}" ] || build tests/KvStore.Planting

@@ -1,5 +1,10 @@
 using KvStore.Metamorphic;
 using KvStore.Metamorphic.WholeStack;
+using KvStore.Metamorphic.WholeStack.Transactions;
 
-return await Task.Run(() =>
-    args is ["stack", .. var options] ? StackCommand.RunAsync(options) : MetamorphicCommand.RunAsync(args));
+return await Task.Run(() => args switch
+{
+    ["stack", "transactions", .. var options] => TransactionsCommand.RunAsync(options),
+    ["stack", .. var options] => StackCommand.RunAsync(options),
+    _ => MetamorphicCommand.RunAsync(args),
+});

@@ -68,6 +68,6 @@ public sealed partial class BugCatalogue
     }
 
     [GeneratedRegex(
-        @"^(?<name>[a-z][a-z-]*) \((?<row>\d+)(, (?<by>metamorphic|stack|processes))?\): (?<what>.+)$")]
+        @"^(?<name>[a-z][a-z-]*) \((?<row>\d+)(, (?<by>metamorphic|stack|transactions|processes))?\): (?<what>.+)$")]
     private static partial Regex Heading();
 }

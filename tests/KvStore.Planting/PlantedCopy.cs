@@ -18,7 +18,7 @@ public sealed class PlantedCopy(string root)
     private static readonly string[] Folders =
     [
         "src", "tests/KvStore.Simulation", "tests/KvStore.Metamorphic", "jepsen/KvStore.Linearizability",
-        "tools/Shared",
+        "jepsen/KvStore.Jepsen/Workloads/Serializability", "tools/Shared",
     ];
     private static readonly string[] Files =
     [

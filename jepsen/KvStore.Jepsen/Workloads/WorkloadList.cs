@@ -55,6 +55,11 @@ internal static class WorkloadList
             () => new WriteSkewWorkload(), RosterHistory.Judge),
         new("phantom", "transactions that scan all ranges and insert or delete one key",
             () => new PhantomWorkload(), RosterHistory.Judge),
+        new("serializability", "generated transactions with every kind of read and write, while indexes are replaced",
+            () => new SerializabilityWorkload(), SerializabilityWorkload.Judge)
+        {
+            CallsWaitForOthers = true,
+        },
         new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
             () => new RestoreWorkload(new CrossBankWorkload(),
                 (reader, prefix) => Bank.ScanAsync(reader, [KvRange.Prefix(prefix)])), BankHistory.Judge),

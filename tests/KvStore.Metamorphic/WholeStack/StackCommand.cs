@@ -2,7 +2,6 @@ using System.CommandLine;
 using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack.Procedures;
 using KvStore.Simulation.Faults;
-using KvStore.Simulation.Planting;
 
 namespace KvStore.Metamorphic.WholeStack;
 
@@ -22,12 +21,11 @@ internal static class StackCommand
             "Skips the seeds of other procedures"),
         LastingOption = Command.Line.Choice<string?>("--lasting", null, [.. FaultList.Nameable.Select(f => f.Name)],
             "Replaces the lasting fault that the seed would choose"),
-        WorkloadOption = Command.Line.Text("--workload", "Skips the seeds without this workload, such as Indexes"),
-        PlantOption = Command.Line.Text("--plant", "Enables a planted bug"),
-        PlantsOption = Command.Line.Text("--plants", "Requires that the gate's seeds find these planted bugs, or all");
+        WorkloadOption = Command.Line.Text("--workload", "Skips the seeds without this workload, such as Indexes");
+
+    private static readonly PlantOptions Planted = new(Command, "stack", foundBy: "stack", GateSeeds);
+
     private static readonly Option<bool>
-        RepinOption = Command.Line.Flag("--repin", $"With --plants, rewrites {StackPlants.PinsFile}"),
-        CountOption = Command.Line.Flag("--count", "With --plants, lists all seeds that find each bug"),
         TraceOption = Command.Line.Flag("--trace", "Prints every call, fault and log message");
 
     public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, parsed =>
@@ -37,21 +35,19 @@ internal static class StackCommand
             Command.SeedsOf(parsed).Where(seed => procedure is null || ProcedureList.Of(seed).Name == procedure);
         if (parsed.GetValue(WorkloadOption) is { } workload)
             seeds = seeds.Where(seed => new StackRun(seed, trace: null).Runs(workload));
-        if (parsed.GetValue(PlantsOption) is not { } names) return RunSeedsAsync(parsed, seeds);
-        var bugs = names == "all" ? Plants.All.Where(bug => bug.IsInStack) : PlantCommand.Parse(names);
-        return new StackPlants([.. bugs], [.. seeds.TakeWhile(seed => seed < GateSeeds)])
-        {
-            Counts = parsed.GetValue(CountOption), Repins = parsed.GetValue(RepinOption),
-        }.FindAsync();
+
+        var search = Planted.SearchOf(parsed, seeds, seed => new StackRun(seed, trace: null).RunAsync());
+        return search is null ? RunSeedsAsync(parsed, seeds) : search.FindAsync();
     });
 
     private static Task<bool> RunSeedsAsync(ParseResult parsed, IEnumerable<ulong> seeds)
     {
-        var (plant, simulated) = (parsed.GetValue(PlantOption), TimeSpan.Zero);
+        var plant = Planted.Activate(parsed);
+        var simulated = TimeSpan.Zero;
         var lasting = parsed.GetValue(LastingOption);
-        if (plant is not null) StackPlants.Activate(PlantCommand.Parse(plant));
+
         return SeedsCommand.RunSeedsAsync(seeds,
-            seed => $"stack --seed {seed} --trace{(plant is null ? "" : $" --plant {plant}")}"
+            seed => $"stack --seed {seed} --trace{plant}"
                 + (lasting is null ? "" : $" --lasting {lasting}"), async seed =>
             {
                 var run = new StackRun(seed, parsed.GetValue(TraceOption) ? Console.Out : null, lasting);

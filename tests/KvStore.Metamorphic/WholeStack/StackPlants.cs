@@ -9,7 +9,9 @@ namespace KvStore.Metamorphic.WholeStack;
 /// seed runs once without bugs, and then only with those whose switch it has read, because no other can change it.
 /// </summary>
 /// <param name="seeds">The only seeds that may be tried.</param>
-internal sealed class StackPlants(List<PlantedBug> bugs, List<ulong> seeds)
+/// <param name="run">Runs one seed, and returns its violation or null.</param>
+internal sealed class StackPlants(string command, List<PlantedBug> bugs, List<ulong> seeds,
+    Func<ulong, Task<string?>> run)
 {
     /// <summary>Has a line "name seed" for each bug. The path is relative to the repository.</summary>
     public const string PinsFile = "tests/KvStore.Simulation/Planting/stack-pins.txt";
@@ -60,7 +62,7 @@ internal sealed class StackPlants(List<PlantedBug> bugs, List<ulong> seeds)
             if (found is not [var first, ..] || (pins.TryGetValue(name, out var pin) && pin == first)) continue;
             pins[name] = first;
             if (!Repins)
-                Console.WriteLine($"= The pin of {name} has moved. Run: tools/simulate stack --plants all --repin");
+                Console.WriteLine($"= The pin of {name} has moved. Run: tools/simulate {command} --plants all --repin");
         }
         if (Repins)
             File.WriteAllLines(PinsFile, Plants.All.Where(bug => pins.ContainsKey(bug.Name))
@@ -76,7 +78,7 @@ internal sealed class StackPlants(List<PlantedBug> bugs, List<ulong> seeds)
         if (!_switchesRead.TryGetValue(seed, out var read))
         {
             read = _switchesRead[seed] = Activate([]);
-            if (await new StackRun(seed, trace: null).RunAsync() is { } failure)
+            if (await run(seed) is { } failure)
             {
                 Console.WriteLine($"seed {seed} FAILS WITHOUT A BUG: {failure}");
                 _hasFailedWithoutBug = true;
@@ -85,7 +87,7 @@ internal sealed class StackPlants(List<PlantedBug> bugs, List<ulong> seeds)
         }
         if (!read.Contains(bug.Name) || !_tried.Add((bug, seed))) return;
         Activate([bug]);
-        if (await new StackRun(seed, trace: null).RunAsync() is not { } violation) return;
+        if (await run(seed) is not { } violation) return;
         _finders[bug.Name].Add(seed);
         Console.WriteLine($"{bug.Name}: found at seed {seed}, {violation.Split('\n')[0]}");
     }

@@ -1,7 +1,9 @@
+using KvStore.Node;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.CrossRange;
 
 namespace KvStore.Simulation.Checks;
 
@@ -29,6 +31,9 @@ internal sealed class ReplicaWatch
     public Action<GroupReplica>? IterationEnded { get; set; }
 
     public event Action<GroupReplica>? EntryApplied;
+
+    /// <inheritdoc cref="IReplicaObserver.Validated"/>
+    public Action<WriteBatch, CommitProtocol>? Validated { get; set; }
 
     /// <summary>
     /// Records the role and the commit index that each replica of the node publishes. It runs after every iteration of
@@ -95,5 +100,7 @@ internal sealed class ReplicaWatch
 
         public void Switched(GroupReplica live, LogIndex applied, ulong hash) =>
             watch._book.Applied(watch.ReplicaOf(live, node), applied, hash);
+
+        public void Validated(WriteBatch batch, CommitProtocol protocol) => watch.Validated?.Invoke(batch, protocol);
     }
 }

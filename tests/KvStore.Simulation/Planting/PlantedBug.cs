@@ -6,14 +6,11 @@ namespace KvStore.Simulation.Planting;
 /// <param name="Number">Its position in <see cref="Plants.All"/>.</param>
 /// <param name="Name">Its name on the command line.</param>
 /// <param name="Row">The number of the bug's category.</param>
-/// <param name="FoundBy">"metamorphic", "stack" or "processes", or null if the simulator finds the bug.</param>
+/// <param name="FoundBy">"metamorphic", "stack", "transactions" or "processes", or null for the simulator.</param>
 public sealed record PlantedBug(int Number, string Name, int Row, string? FoundBy, string What)
 {
     /// <summary>Whether the metamorphic test finds this bug. The simulator then does not look for it.</summary>
     public bool IsMetamorphic => FoundBy == "metamorphic";
-
-    /// <summary>Whether the stack simulation finds this bug. The simulator then does not look for it.</summary>
-    public bool IsInStack => FoundBy == "stack";
 
     /// <summary>Whether the simulator finds this bug.</summary>
     public bool IsInCore => FoundBy is null;

@@ -1,0 +1,71 @@
+using KvStore.Jepsen.Workloads.Serializability;
+using KvStore.Linearizability;
+
+namespace KvStore.Jepsen.Tests.Workloads.Serializability;
+
+public sealed class SerialOrderSearchTests
+{
+    private static readonly Step.Query CountSeat =
+        new(new GeneratedIndex("seats", IndexKind.Global), Tenant: null, From: 1, Through: 1, IsCount: true);
+
+    [Theory]
+    [InlineData("0", Verdict.NotLinearizable)]
+    [InlineData("1", Verdict.Linearizable)]
+    public void Only_one_of_two_concurrent_bookings_finds_the_seat_free(string secondCount, Verdict expected)
+    {
+        var first = Call(0, 10, (CountSeat, "0"), (new Step.Put("g/a/0", """{"seat":1}"""), ""));
+        var second = Call(0, 10, (CountSeat, secondCount), (new Step.Put("g/a/1", """{"seat":1}"""), ""));
+
+        Assert.Equal(expected, VerdictOf(second, first));
+    }
+
+    [Theory]
+    [InlineData(10, Verdict.Linearizable)]
+    [InlineData(11, Verdict.NotLinearizable)]
+    public void A_read_may_miss_a_write_only_if_they_overlap(long readBegan, Verdict expected)
+    {
+        var write = Call(0, 10, (new Step.Put("gn0", "1"), ""));
+        var read = Call(readBegan, 20, (new Step.Get("gn0"), "[]"));
+
+        Assert.Equal(expected, VerdictOf(write, read));
+    }
+
+    [Theory]
+    [InlineData("[]", "[]", Verdict.Linearizable)]
+    [InlineData("[]", "[gn0=1]", Verdict.Linearizable)]
+    [InlineData("[gn0=1]", "[]", Verdict.NotLinearizable)]
+    [InlineData("[gn0=1]", "[gn0=2]", Verdict.NotLinearizable)]
+    public void A_call_with_an_unknown_outcome_takes_effect_at_most_once(string early, string late, Verdict expected)
+    {
+        var increment = Call(0, 0, (new Step.Increment("gn0", Delta: 1, IsBlind: true), ""));
+        increment.IsUnknown = true;
+
+        var earlyRead = Call(10, 20, (new Step.Get("gn0"), early));
+        var lateRead = Call(30, 40, (new Step.Get("gn0"), late));
+
+        Assert.Equal(expected, VerdictOf(increment, earlyRead, lateRead));
+    }
+
+    [Theory]
+    [InlineData(null, Verdict.NotLinearizable)]
+    [InlineData("UniqueViolation", Verdict.Linearizable)]
+    public void A_unique_index_refuses_the_second_record_with_a_code(string? refusal, Verdict expected)
+    {
+        var first = Call(0, 10, (new Step.Put("g/a/0", """{"code":1}"""), ""));
+        var second = Call(0, 10, (new Step.Put("g/a/1", """{"code":1}"""), ""));
+        second.Refusal = refusal;
+
+        Assert.Equal(expected, new SerialOrderSearch([first, second], hasUniqueCodes: true).Run().Verdict);
+    }
+
+    private static GeneratedCall Call(long began, long ended, params (Step Step, string Result)[] steps) => new()
+    {
+        Began = began,
+        Ended = ended,
+        Steps = [.. steps.Select(pair => pair.Step)],
+        Results = [.. steps.Select(pair => pair.Result)],
+    };
+
+    private static Verdict VerdictOf(params GeneratedCall[] calls) =>
+        new SerialOrderSearch(calls, hasUniqueCodes: false).Run().Verdict;
+}
