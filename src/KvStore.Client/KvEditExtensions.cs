@@ -1,4 +1,5 @@
 using System.Text.Json;
+using KvStore.Client.Internal.Edits;
 using KvStore.Client.Internal.Values;
 using KvStore.Client.Transactions;
 
@@ -49,27 +50,53 @@ public static class KvEditExtensions
     {
         ArgumentNullException.ThrowIfNull(edit);
         if (await transaction.GetAsync(key, cancellationToken).ConfigureAwait(false) is not { } entry) return default;
+
         var value = TypedValues.Deserialize<T>(serializer, entry).Value;
-        var before = TypedValues.Serialize(serializer, key, value);
+        var before = Trace(serializer, key, value);
         value = edit(value);
+        var edited = Merge(entry, before, Trace(serializer, key, value));
+
         // An entry with revision 0 is an earlier write of this transaction, which may keep a TTL without showing it.
         var mayExpire = entry is { Lease.IsNone: true } and ({ TimeToLive: not null } or { ModRevision: 0 });
-        transaction.Put(key, Merge(entry, before, TypedValues.Serialize(serializer, key, value)),
-            new KvWriteOptions { Lease = entry.Lease, KeepTimeToLive = mayExpire });
+        transaction.Put(key, edited, new KvWriteOptions { Lease = entry.Lease, KeepTimeToLive = mayExpire });
         return value;
     }
 
-    private static KvBytes Merge(KvEntry stored, KvBytes before, KvBytes after)
+    /// <summary>Serializes a value. Only a JSON contract shows which object each part was written from.</summary>
+    private static ModelNode Trace<T>(IKvSerializer? serializer, KvBytes key, T value)
+    {
+        var root = new ModelNode(Parse(key, TypedValues.Serialize(serializer, key, value)));
+        if ((serializer ?? KvJsonSerializer.Default) is KvJsonSerializer json && !TypedValues.BypassesSerializer<T>())
+            ObjectIdentity.Attach(root, value, json.GetTypeInfo<T>());
+        return root;
+    }
+
+    private static KvBytes Merge(KvEntry stored, ModelNode before, ModelNode after)
     {
         try
         {
-            return new JsonEdit(stored.Key).Apply(stored.Value, before, after);
+            return JsonEdit.Apply(Parse(stored.Key, stored.Value), before, after);
+        }
+        catch (UnclearElementException e)
+        {
+            throw new KvSerializationException(
+                $"The edit of the key '{stored.Key}' is refused, because it is unclear which array element keeps the "
+                + $"field '{e.Message}', which the type does not read. Declare that field, change the elements instead "
+                + "of copying them, or remove, add and change elements in separate edits.", stored.Key);
+        }
+    }
+
+    private static JsonElement Parse(KvBytes key, KvBytes value)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(value.Memory);
+            return document.RootElement.Clone();
         }
         catch (JsonException e)
         {
             throw new KvSerializationException(
-                $"The value of the key '{stored.Key}' cannot be edited, because it is not JSON. Use a get and a put.",
-                stored.Key, e);
+                $"The value of the key '{key}' cannot be edited, because it is not JSON. Use a get and a put.", key, e);
         }
     }
 }

@@ -2,6 +2,7 @@ import { copy, lenientDecoder, toBinary, toBytes, type Bytes } from "./bytes.js"
 import { encodeJson, type CodecOptions } from "./codec.js";
 import { combine } from "./combining.js";
 import { applyEdit } from "./edit.js";
+import { trace } from "./edits/identity.js";
 import { Entry } from "./entry.js";
 import { KvError } from "./error.js";
 import { IndexReader } from "./index-reader.js";
@@ -156,13 +157,14 @@ export class Transaction {
     const entry = await this.get(key);
     if (!entry) return undefined;
     const old = entry.json(codec);
-    const before = encodeJson(old, codec);
+    const before = trace(old, encodeJson(old, codec));
     const value = await edit(old) as T | undefined ?? old;
     if (typeof old === "object" && old !== null && typeof value !== "object")
       throw new TypeError(`The function of editJson has returned a ${typeof value}. Return the record, or nothing.`);
     const written = this.#writes.get(toBinary(entry.key));
     const lease = written && "put" in written ? written.put.lease : written ? undefined : entry.lease;
-    const edited = applyEdit(lenientDecoder().decode(entry.key), entry.text, before, encodeJson(value, codec));
+    const after = trace(value, encodeJson(value, codec));
+    const edited = applyEdit(lenientDecoder().decode(entry.key), entry.text, before, after);
     this.put(entry.key, edited, lease ? { lease } : { keepTtl: true });
     return value;
   }

@@ -78,7 +78,8 @@ class Edit:
     def _change(self, part: Part) -> Part:
         changed = part | {"count": self._count()}
         if self.kind is not Kind.NAMES and self._chance(0.3):
-            changed["item"] = f"item {next(self._fresh)}"
+            # Without an id, an element in which every field has changed would be a new one.
+            changed = (changed if "id" in part else part) | {"item": f"item {next(self._fresh)}"}
         return changed | {"parts": self._edit(part["parts"])} if "parts" in part else changed
 
     def _edit(self, parts: list[Part]) -> list[Part]:
@@ -88,13 +89,14 @@ class Edit:
         if self._chance(0.4):
             edited = self._shuffle(edited)
         for _ in range(self._random.randint(1, 2) if inserts and not (deletes and self.kind is Kind.NAMES) else 0):
-            added = self._new_part(edited)
+            added, first = self._new_part(edited), 0
             if self._is_free and edited and self._chance(0.2):
                 twin = without(self._random.choice(edited), UNDECLARED)
                 # A copy must not take the place of a deleted element.
                 if without(edited, UNDECLARED).count(twin) >= without(parts, UNDECLARED).count(twin):
-                    added = twin
-            edited.insert(self._random.randint(0, len(edited)), added)
+                    # Of several equal elements, the last one is the new one.
+                    added, first = twin, len(edited) - without(edited, UNDECLARED)[::-1].index(twin)
+            edited.insert(self._random.randint(first, len(edited)), added)
         return edited
 
     def _shuffle(self, parts: list[Part]) -> list[Part]:

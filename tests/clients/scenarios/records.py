@@ -49,6 +49,8 @@ def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
         for items, lines in [
             ([None, "b", "c"], [first | {"count": 5}, second, new]),
             (["b", "a"], [second, first]),
+            (["b", "c"], [second, new]),
+            (["c"], [new]),
             (["c", "b", None], [new, second, first | {"count": 5}]),
         ]:
             kv.put(key, f'{{{kept},"lines":{json.dumps([first, second])}}}', ttl=3600)
@@ -56,7 +58,6 @@ def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
             assert (kv.get(key)[: len(kept) + 1], parse(kv.get(key))["lines"]) == ("{" + kept, lines), codec
         assert kv.ttl_of(key)
         kv.put(key, json.dumps({"lines": [second, first]}))
-        assert "'note'" in error_of(kv.edit_record, key, codec, ["b", "c"], 5).message
         kv.edit_record(key, codec, ["a"], 5)
         assert parse(kv.get(key)) == {"lines": [first]}, codec
         kv.put(key, '{"lines":[]}', lease=stage.rival.lease(codec))

@@ -2,45 +2,101 @@
 
 from typing import Any
 
-from ._elements import NUMBER, Forms, UnclearElementError, match_elements, refuse_moves
+from ._ambiguity import unclear_elements
+from ._elements import Matching
+from ._identity import link_origins
 from ._json import ExactFloat, dumps, loads_exactly
+from ._moves import Moves
+from ._nodes import Node
+from ._profiles import NUMBER, Profiler
+from ._undeclared import UnclearElementError
 
 
-def apply_edit(key: bytes, stored: bytes, before: bytes, after: bytes) -> bytes:
+def apply_edit(key: bytes, stored: bytes, before: Node, after: Node) -> bytes:
     """`before` and `after` are the JSON of the model. They lack the members that the model does not declare."""
-    record, old, new = map(loads_exactly, (stored, before, after))
-    removed: list[Forms] = []
+    before.record = loads_exactly(stored)
+    link_origins(before, after)
+    merger = _Merger(Profiler(before.record))
+
     try:
-        merged = _merge(record, old, new, removed)
-        refuse_moves(removed, record, old, new)
+        merged = merger.merge(before, after)
+        merger.moves.check(before)
     except UnclearElementError as field:
         raise ValueError(
             f"The edit of the key '{key.decode(errors='replace')}' is refused, because it is unclear which array "
-            f"element keeps the field '{field}', which the model does not read. Declare that field, give each element "
-            "a unique nonzero 'id', or remove and add elements in separate edits."
+            f"element keeps the field '{field}', which the model does not read. Declare that field, change the "
+            "elements instead of copying them, or remove, add and change elements in separate edits."
         ) from None
     return dumps(merged)
 
 
-def _merge(stored: Any, before: Any, after: Any, removed: list[Forms]) -> Any:
-    match stored, before, after:
-        case (dict(), dict(), dict()):
-            kept = {name: member for name, member in stored.items() if name in after or name not in before}
+class _Merger:
+    def __init__(self, profiler: Profiler) -> None:
+        self._profiler = profiler
+        self.moves = Moves(profiler)
+
+    def merge(self, counterpart: Node | None, after: Node) -> Any:
+        """Returns the JSON to store. The origin of an object takes precedence over the counterpart in its place."""
+        before = after.origin or counterpart
+        if before is None:
+            return self._add(after)
+
+        match before.stored, before.json, after.json:
+            case (dict(), dict(), dict()):
+                return self._merge_members(before, after)
+            case (None, _, _) if after.origin:
+                return self._add(after)
+            case _ if before.text == after.text and _keeps_objects(before, after):
+                return before.stored
+            case (int() | float(), str(), str()) if NUMBER.fullmatch(before.json) and NUMBER.fullmatch(after.json):
+                # pydantic writes a decimal as text by default, which an index on the number would refuse.
+                return ExactFloat(after.json)
+            # Only objects and lists have parts that the model may have omitted.
+            case (list(), list(), list()) if any(isinstance(item, dict | list) for item in before.stored):
+                return self._merge_items(before, after)
+        return self._add(after)
+
+    def _add(self, after: Node) -> Any:
+        """A new value can contain elements that the edit has moved into it."""
+        if after.members:
+            self.moves.note_added(after)
+            return {name: self.merge(None, member) for name, member in after.members.items()}
+        return [self.merge(None, item) for item in after.items] if after.items else after.json
+
+    def _merge_members(self, before: Node, after: Node) -> dict[str, Any]:
+        stored, old, new = before.stored, before.json, after.json
+        merged = {name: member for name, member in stored.items() if name in new or name not in old}
+
+        for name, member in after.members.items():
+            if name in stored:
+                merged[name] = self.merge(before.members.get(name), member)
             # A member that was absent stays so, although the model writes it as null.
-            return kept | {
-                name: _merge(stored[name], before[name], member, removed)
-                if name in stored and name in before
-                else member
-                for name, member in after.items()
-                if name in stored or member is not None or before.get(name, False) is not None
-            }
-        case _ if dumps(before) == dumps(after):
-            return stored
-        case (int() | float(), str(), str()) if NUMBER.fullmatch(before) and NUMBER.fullmatch(after):
-            # pydantic writes a decimal as text by default, which an index on the number would refuse.
-            return ExactFloat(after)
-        # Only objects and lists have parts that the model may have omitted.
-        case (list(), list(), list()) if any(isinstance(item, dict | list) for item in stored):
-            pairs = zip(match_elements(stored, before, after, removed), after, strict=True)
-            return [_merge(*source, item, removed) if source else item for source, item in pairs]
-    return after
+            elif member.json is not None or old.get(name, False) is not None:
+                merged[name] = self.merge(None, member)
+        return merged
+
+    def _merge_items(self, before: Node, after: Node) -> Any:
+        if not before.stored_items:
+            return self._add(after)
+
+        matching = Matching(*([self._profiler.profile(item) for item in array.items] for array in (before, after)))
+        unclear = unclear_elements(matching)
+        for profile in unclear:
+            profile.node.require_declared()
+        self.moves.note_array(matching)
+
+        # The unclear elements have no undeclared members, so these pairs only keep the stored form of equal values.
+        unclear_nodes = {profile.node for profile in unclear}
+        spare = [at for at in matching.gone() if before.items[at] in unclear_nodes]
+        spare_sources = dict(zip(matching.added(), spare, strict=False))
+        for at in spare_sources:
+            self.moves.note_added(after.items[at])
+
+        sources = {at: before.items[source] for at, source in (matching.sources | spare_sources).items()}
+        return [self.merge(sources.get(at), item) for at, item in enumerate(after.items)]
+
+
+def _keeps_objects(before: Node, after: Node) -> bool:
+    """Equal JSON can hide an exchange of objects that differ only in their undeclared members."""
+    pairs = zip(before.children, after.children, strict=True)
+    return after.origin in (None, before) and all(_keeps_objects(old, new) for old, new in pairs)

@@ -13,6 +13,7 @@ from ._codec import with_codec
 from ._combining import combine
 from ._edits import apply_edit
 from ._errors import KvError
+from ._identity import trace
 from ._index_reader import IndexReader
 from ._process import log
 from ._reads import JsonReader, get_entry, read_entry, read_pages
@@ -103,7 +104,8 @@ class Transaction(JsonReader):
         if not (entry := await self.get(key)):
             return None
         encode, value = self._transport.codec.encode, entry.json(model)
-        before, result = encode(value), edit(value)
+        before = trace(value, encode(value))
+        result = edit(value)
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError("The function of edit_json must not be async.")
@@ -111,7 +113,7 @@ class Transaction(JsonReader):
         if kind in (model, dict, list) and not isinstance(value, Number) and not isinstance(result, (kind, NoneType)):
             raise TypeError(f"The function of edit_json must return an instance of {kind.__name__}, or None.")
         value = value if result is None else result
-        edited = apply_edit(entry.key, entry.value, before, encode(value))
+        edited = apply_edit(entry.key, entry.value, before, trace(value, encode(value)))
         self.put(key, edited, keep_ttl=not entry.lease, lease=entry.lease)
         return value
 

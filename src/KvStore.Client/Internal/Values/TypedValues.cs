@@ -6,6 +6,10 @@ namespace KvStore.Client.Internal.Values;
 /// </summary>
 internal static class TypedValues
 {
+    public static bool BypassesSerializer<T>() =>
+        typeof(T) == typeof(string) || typeof(T) == typeof(byte[]) || typeof(T) == typeof(KvBytes)
+        || typeof(T) == typeof(ReadOnlyMemory<byte>) || typeof(T) == typeof(Memory<byte>) || typeof(T) == typeof(KvKey);
+
     /// <exception cref="KvSerializationException">The serializer failed.</exception>
     public static KvBytes Serialize<T>(IKvSerializer? serializer, KvBytes key, T value)
     {

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace KvStore.Client.Internal.Values;
+namespace KvStore.Client.Internal.Edits;
 
 /// <summary>
 /// Brings the elements of a stored array into the order in which a model has read them, which a set changes. An element

@@ -1,0 +1,77 @@
+import { stringifyJson } from "../json.js";
+import { align } from "./alignment.js";
+import { entriesOf, isObject } from "./collections.js";
+import { requireDeclared } from "./undeclared.js";
+
+/** A value in the JSON of a model, before or after an edit, with links to its stored form and the program's object. */
+export class JsonNode {
+  readonly members: Map<string, JsonNode>;
+  readonly items: JsonNode[];
+  /** The program's object for the value, if it is known. */
+  instance: object | undefined;
+  /** After the edit: the node that had the same object before. */
+  origin: JsonNode | undefined;
+  /** Before the edit: whether the object is still in the record afterwards. */
+  isReused = false;
+  /** In the root before the edit: the stored record. */
+  record: unknown;
+  #text: string | undefined;
+  #storedItems: unknown[] | undefined;
+
+  /** @param step The name or the position of the value in its parent. */
+  constructor(readonly json: unknown, readonly parent?: JsonNode, readonly step: string | number = "") {
+    this.members = new Map(entriesOf(json).map(([name, member]) => [name, new JsonNode(member, this, name)]));
+    this.items = Array.isArray(json) ? json.map((item, at) => new JsonNode(item, this, at)) : [];
+  }
+
+  get isElement(): boolean {
+    return typeof this.step === "number";
+  }
+
+  get isContainer(): boolean {
+    return Array.isArray(this.json) || isObject(this.json);
+  }
+
+  get children(): JsonNode[] {
+    return this.items.length > 0 ? this.items : [...this.members.values()];
+  }
+
+  get text(): string {
+    return this.#text ??= stringifyJson(this.json);
+  }
+
+  /** Before the edit: the value as it is stored, or undefined if it has no stored form. */
+  get stored(): unknown {
+    if (!this.parent) return this.record;
+    if (typeof this.step === "number") return this.parent.storedItems[this.step];
+
+    const members = this.parent.stored;
+    return isObject(members) && Object.hasOwn(members, this.step) ? members[this.step] : undefined;
+  }
+
+  /** The stored elements in the model's order, or none if the model's elements cannot be traced to them. */
+  get storedItems(): unknown[] {
+    return this.#storedItems ??= this.#align();
+  }
+
+  /** Throws an `UnclearElementError` if the stored form has a member that the model lacks. */
+  requireDeclared(): void {
+    requireDeclared([this.stored], [this.json]);
+  }
+
+  walk(): JsonNode[] {
+    const nodes: JsonNode[] = [this];
+    for (const node of nodes) for (const child of node.children) nodes.push(child);
+    return nodes;
+  }
+
+  #align(): unknown[] {
+    const { stored } = this;
+    if (!Array.isArray(stored)) return [];
+
+    const read = this.items.map(item => item.json);
+    const aligned = align(stored, read, new Set(this.items.map(item => item.text)).size);
+    if (!aligned) requireDeclared([...new Map(stored.map(item => [stringifyJson(item), item])).values()], read);
+    return aligned ?? [];
+  }
+}

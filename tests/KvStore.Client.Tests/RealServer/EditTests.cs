@@ -1,0 +1,87 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace KvStore.Client.Tests.RealServer;
+
+/// <summary>The stored elements have a price, which the types of these tests do not declare.</summary>
+public sealed partial class EditTests(SingleNode node) : SharedNode(node)
+{
+    private const string Key = "order";
+    private const string Twins = """[{"sku":"a","price":2},{"sku":"a","price":3}]""";
+
+    [Fact]
+    public async Task An_element_keeps_its_undeclared_fields_when_its_id_changes() => Assert.Equal(
+        """[{"id":"L-1","sku":"a","price":2}]""",
+        await EditAsync<Line[]>("""[{"id":"draft-1","sku":"a","price":2}]""", lines => [lines[0] with { Id = "L-1" }]));
+
+    [Fact]
+    public async Task A_copy_with_another_text_keeps_the_undeclared_fields_in_its_place() => Assert.Equal(
+        """[{"sku":"a","status":"paid","price":2}]""",
+        await EditAsync<Line[]>("""[{"sku":"a","status":"new","price":2}]""",
+            lines => [lines[0] with { Status = "paid" }]));
+
+    [Fact]
+    public async Task Renumbered_objects_keep_their_undeclared_fields()
+    {
+        var edited = await EditAsync<List<Line>>("""[{"id":"1","price":2},{"id":"2","price":3}]""", lines =>
+        {
+            lines.RemoveAt(0);
+            lines[0].Id = "1";
+            return lines;
+        });
+
+        Assert.Equal("""[{"id":"1","price":3}]""", edited);
+    }
+
+    [Fact]
+    public async Task Equal_objects_take_their_undeclared_fields_along() => Assert.Equal(
+        """[{"sku":"a","price":3},{"sku":"a","price":2}]""",
+        await EditAsync<Line[]>(Twins, lines => [lines[1], lines[0]]));
+
+    [Fact]
+    public async Task A_generated_contract_follows_objects_through_dictionaries_and_derived_types()
+    {
+        var client = Client.WithSerializer(new KvJsonSerializer(ShelfJson.Default));
+        await client.PutAsync(Key, $$$"""{"top":{"$type":"box","lines":{{{Twins}}}}}""");
+
+        await client.EditAsync<Dictionary<string, Container>>(Key, shelves =>
+            new() { ["top"] = new Box([((Box)shelves["top"]).Lines[1]]) });
+
+        Assert.Equal("""{"top":{"$type":"box","lines":[{"sku":"a","price":3}]}}""", await client.GetStringAsync(Key));
+    }
+
+    [Fact]
+    public async Task A_deferred_query_runs_only_once()
+    {
+        var calls = 0;
+
+        await EditAsync<IEnumerable<Line>>(Twins, lines => lines.Select(line => line with { Id = $"{++calls}" }));
+
+        Assert.Equal(2, calls);
+    }
+
+    [Fact]
+    public async Task JSON_can_be_edited_as_bytes() =>
+        Assert.Equal("[1]", await EditAsync<KvBytes>("[]", _ => "[1]"));
+
+    private async Task<string?> EditAsync<T>(string stored, Func<T, T> edit)
+    {
+        await Client.PutAsync(Key, stored);
+        await Client.EditAsync(Key, edit);
+        return await Client.GetStringAsync(Key);
+    }
+
+    private sealed record Line(string? Sku, string? Status)
+    {
+        public string? Id { get; set; }
+    }
+
+    [JsonDerivedType(typeof(Box), "box")]
+    private record Container;
+
+    private sealed record Box(List<Line> Lines) : Container;
+
+    [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+    [JsonSerializable(typeof(Dictionary<string, Container>))]
+    private sealed partial class ShelfJson : JsonSerializerContext;
+}
