@@ -118,9 +118,9 @@ check_each_sdk() {
   cp -r "$root/clients/typescript/test" typescript-tests
   "$node_tools/.bin/tsc" -p typescript-tests
   "$node_tools/.bin/vitest" run --root typescript-tests
-  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/clients samples/Shop)
+  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/{clients,edits} samples/Shop)
   mypy --config-file "$project" --no-error-summary site/kvstore ./*.py harness scenarios python_driver
-  mypy --config-file "$project" --no-error-summary "$root"/clients/python/{tests,docs,benchmark}
+  mypy --config-file "$project" --no-error-summary "$root"/clients/python/{tests,docs,benchmark} "$root/tests/edits"
   pytest --quiet -p no:cacheprovider -c "$project" "$root/clients/python/tests"
   [ ! -e "$root/.git" ] || "${pip[@]}" --no-build-isolation --target from-git "git+file://$root#subdirectory=clients/python"
 }
