@@ -32,6 +32,18 @@ class ReversedLines(pydantic.BaseModel):
         return lines[::-1]
 
 
+class Parcel(pydantic.BaseModel):
+    weight: float
+
+
+class SortedParcels(pydantic.BaseModel):
+    parcels: list[Parcel]
+
+    @pydantic.field_serializer("parcels")
+    def sort(self, parcels: list[Parcel]) -> list[Parcel]:
+        return sorted(parcels, key=lambda parcel: parcel.weight)
+
+
 @pytest.fixture
 def edited(kv: kvstore.Client, name: str) -> Edit:
     def run(stored: Any, model: Any, edit: Callable[[Any], Any]) -> Any:
@@ -77,3 +89,9 @@ def test_a_serializer_that_reorders_elements_does_not_confuse_their_objects(edit
     assert edited({"lines": [first, second]}, ReversedLines, lambda order: order.lines.remove(Line(sku="a"))) == {
         "lines": [second]
     }
+
+
+def test_a_serializer_that_sorts_by_a_fraction_does_not_confuse_objects(edited: Edit) -> None:
+    heavy, light = {"weight": 2.5, "price": 2}, {"weight": 1.5, "price": 3}
+    result = edited({"parcels": [heavy, light]}, SortedParcels, lambda load: load.parcels.remove(Parcel(weight=2.5)))
+    assert result == {"parcels": [light]}

@@ -43,3 +43,10 @@ test("a codec that reorders elements does not confuse their objects", async () =
   const [first, second] = [{ sku: "a", price: 2 }, { sku: "b", price: 3 }];
   expect(await edited([first, second], codec, lines => lines.slice(1))).toEqual([second]);
 });
+
+test("a codec that reorders elements tells their objects apart by a fraction", async () => {
+  const Parcels = z.array(z.object({ weight: z.number() }));
+  const codec: Codec<z.infer<typeof Parcels>> = { parse: Parcels.parse, encode: parcels => [...parcels].reverse() };
+  const [first, second] = [{ weight: 2.5, price: 2 }, { weight: 1.5, price: 3 }];
+  expect(await edited([first, second], codec, parcels => parcels.slice(1))).toEqual([second]);
+});

@@ -1,11 +1,12 @@
 """Follows the objects of a model through an edit."""
 
 import dataclasses
+import functools
 from collections import deque
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import Any
 
-from ._alignment import places_of
 from ._json import loads_exactly
 from ._nodes import Node
 
@@ -19,19 +20,22 @@ def trace(value: object, encoded: bytes) -> Node:
 
 def link_origins(before: Node, after: Node) -> None:
     """Gives each array element that is still the same object its origin. An object that had two places has none."""
-    traced = [node for node in before.walk() if node.instance is not None]
-    places = places_of(id(node.instance) for node in traced)
+    places: dict[int, Node | None] = {}
+    for node in before.walk():
+        if node.instance is not None:
+            places[id(node.instance)] = None if id(node.instance) in places else node
 
     for node in after.walk():
-        origins = [traced[at] for at in places.get(id(node.instance), [])]
-        if len(origins) == 1 and (node.is_element or origins[0].is_element):
-            node.origin = origins[0]
-            node.origin.is_reused = True
+        origin = places.get(id(node.instance))
+        if origin and (node.is_element or origin.is_element):
+            node.origin = origin
+            origin.is_reused = True
 
 
 def _attach(node: Node, value: Any) -> None:
-    if isinstance(node.json, dict | list):
-        node.instance = value
+    if not isinstance(node.json, (dict, list)):
+        return
+    node.instance = value
 
     if getattr(type(value), "__pydantic_root_model__", False):
         _attach(node, value.root)
@@ -47,9 +51,11 @@ def _attach(node: Node, value: Any) -> None:
 
 
 def _agrees(node: Node, value: Any) -> bool:
-    """False if a text or an integer of the object differs from the JSON."""
-    if type(value) in (str, int) and type(value) is type(node.json):
+    """False if a scalar of the object differs from the JSON."""
+    if type(value) in (str, int, bool) and type(value) is type(node.json):
         return bool(value == node.json)
+    if isinstance(value, (float, Decimal)) and isinstance(node.json, (int, float, str)):
+        return node.json in (value, float(value), str(value))
     return all(_agrees(member, content) for member, content in _members_with_contents(node, value))
 
 
@@ -60,19 +66,20 @@ def _members_with_contents(node: Node, value: Any) -> list[tuple[Node, Any]]:
         contents = {str(name): content for name, content in value.items()}
         return [(member, contents[name]) for name, member in node.members.items() if name in contents]
 
-    attributes = _attributes_of(value)
+    attributes = _attributes_of(value.__class__, tuple(getattr(value, "__dict__", ())))
     named = ((member, attributes.get(name) or attributes.get(_fold(name))) for name, member in node.members.items())
     return [(member, getattr(value, attribute, None)) for member, attribute in named if attribute]
 
 
-def _attributes_of(value: Any) -> dict[str, str]:
+@functools.lru_cache(maxsize=256)
+def _attributes_of(model: type, variables: tuple[str, ...]) -> dict[str, str]:
     """Returns the attributes by the names that a codec may give them."""
-    if dataclasses.is_dataclass(value):
-        names = [field.name for field in dataclasses.fields(value)]
+    if dataclasses.is_dataclass(model):
+        names = [field.name for field in dataclasses.fields(model)]
     else:
-        names = list(getattr(value, "__dict__", getattr(value, "__slots__", ())))
+        names = list(variables or getattr(model, "__slots__", ()))
 
-    return {_fold(name): name for name in names} | {name: name for name in names} | _aliases_of(type(value))
+    return {_fold(name): name for name in names} | {name: name for name in names} | _aliases_of(model)
 
 
 def _aliases_of(model: Any) -> dict[str, str]:

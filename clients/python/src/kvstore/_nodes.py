@@ -42,7 +42,9 @@ class Node:
 
     @property
     def text(self) -> bytes:
-        self._text = self._text or dumps(self.json)
+        if not self._text:
+            # The encoder is slow to start for a single number.
+            self._text = b"%d" % self.json if type(self.json) is int else dumps(self.json)
         return self._text
 
     @property

@@ -35,13 +35,16 @@ function attach(node: JsonNode, value: unknown): void {
     node.items.forEach((item, at) => attach(item, contents[at]));
 }
 
-/** False if a text or an integer of the object differs from the JSON. */
+/** False if a scalar of the object differs from the JSON. */
 function agrees(node: JsonNode, value: unknown): boolean {
   if (typeof value === "object" && value !== null)
     return [...node.members].every(([name, member]) => agrees(member, contentOf(value, name)));
 
-  const isComparable = (typeof value === "string" || Number.isInteger(value)) && typeof value === typeof node.json;
-  return !isComparable || value === node.json;
+  if (typeof value === "number" || typeof value === "bigint") {
+    const written = Number(node.text);
+    return Number.isNaN(written) || written === Number(value);
+  }
+  return value === null || typeof value !== typeof node.json || value === node.json;
 }
 
 function contentOf(value: object, name: string): unknown {
