@@ -46,11 +46,22 @@ def without_nulls(value: Any) -> Any:
     return [without_nulls(item) for item in value] if isinstance(value, list) else value
 
 
+def is_right_or_as_before(current: Json | None, right: Json, before: Json | None) -> bool:
+    """Whether each element has the right undeclared field, or the one that an earlier release gave it."""
+    if current is None or before is None:
+        return False
+
+    elements = zip(current["parts"], right["parts"], before["parts"], strict=True)
+    is_known = any(current | {"parts": []} == other | {"parts": []} for other in (right, before))
+    return is_known and all(is_right_or_as_before(*versions) for versions in elements)
+
+
 def problems_of(edit: Edit, current: Json | None, earlier: dict[str, Json | None]) -> Iterator[str]:
     right = edit.result.to_json()
     if current is None and not edit.may_be_refused:
         yield "An edit that does not both rearrange and change copies is refused"
-    if current not in (None, right):
+    keeps_reading = edit.may_be_misread and is_right_or_as_before(current, right, earlier["0.8.0"])
+    if current not in (None, right) and not keeps_reading:
         yield "An undeclared field is lost or given to another element"
 
     for release, result in earlier.items():

@@ -98,6 +98,13 @@ class Edit:
         may_replace = (Step.INSERT | Step.REMOVE) in self.steps
         return (changes_copies and bool(self.steps & REARRANGEMENTS)) or moves_copies or may_replace
 
+    @property
+    def may_be_misread(self) -> bool:
+        """Whether the copies may have the JSON of another edit, such as a replacement or a change in place."""
+        shifts_ids = bool(self.steps & (Step.CHANGE_ID | Step.RENUMBER)) and bool(self.steps & REARRANGEMENTS)
+        changes_moved = Step.MOVE in self.steps and Step.CHANGE in self.steps
+        return self.style is not Style.MUTATING and (shifts_ids or changes_moved)
+
     def to_json(self) -> Json:
         is_mutable = self.style is Style.MUTATING
         return {"stored": self.stored.to_json(), "isMutable": is_mutable, "plan": self._plan(self.result)}

@@ -10,47 +10,36 @@ from ._profiles import Profile, Profiler
 class Moves:
     def __init__(self, profiler: Profiler) -> None:
         self._profiler = profiler
-        self._removed: list[Profile] = []
-        self._renamed: list[Profile] = []
-        """The elements that only their position has paired with a successor."""
+        self._missing: list[Profile] = []
+        """The removed elements, and those that only their position has paired with a successor."""
         self._added: list[Node] = []
 
     def note_added(self, node: Node) -> None:
         self._added.append(node)
 
     def note_array(self, matching: Matching) -> None:
-        self._removed += (matching.old[at] for at in matching.gone() if not matching.old[at].node.is_reused)
+        self._missing += (matching.old[at] for at in matching.gone() if not matching.old[at].node.is_reused)
 
         for at in matching.sources.keys() - matching.anchors.keys():
             old, new = matching.old[at], matching.new[at]
             if not old.is_anonymous and old.name not in new.names:
-                self._renamed.append(old)
+                self._missing.append(old)
                 self._added.append(new.node)
 
     def check(self, before: Node) -> None:
         """Raises `UnclearElementError` if an element with undeclared members reappears elsewhere in the record."""
-        if not self._added or not (self._removed or self._renamed):
+        if not self._added or not self._missing:
             return
 
-        originals = [self._profiler.profile(node) for node in before.walk() if node.members]
-        keys, shapes = Counter(each.key for each in originals), Counter(map(_shape_and_name, originals))
+        keys = Counter(self._profiler.profile(node).key for node in before.walk() if node.members)
         added = list(map(self._profiler.profile, self._added))
         added_keys, added_labels = {each.key for each in added}, set(map(_label, added))
-        added_shapes = set(map(_shape_and_name, added))
 
-        for old in (*self._removed, *self._renamed):
+        for old in self._missing:
             if _label(old) in added_labels or (old.id and keys[old.key] == 1 and old.key in added_keys):
-                old.node.require_declared()
-        for old in self._removed:
-            shape = _shape_and_name(old)
-            if old.labels and shapes[shape] == 1 and shape in added_shapes:
                 old.node.require_declared()
 
 
 def _label(profile: Profile) -> tuple[bytes, bytes]:
     """Each array may number its own elements, so an id counts together with the name."""
     return profile.key or profile.node.text, profile.name if profile.id else b""
-
-
-def _shape_and_name(profile: Profile) -> tuple[frozenset[str], bytes]:
-    return frozenset(profile.node.members), profile.name

@@ -1,6 +1,7 @@
 """Checks that the elements that are missing after an edit were removed, and not changed into the added ones."""
 
 from ._elements import Matching
+from ._profiles import Profile
 
 
 class Removals:
@@ -15,6 +16,7 @@ class Removals:
         self._have_ids = all(profile.id for profile in added.values())
         self._gaps = {matching.new_gaps[at] for at in added}
         self._gap_values = {(matching.new_gaps[at], value) for at in added for value in added[at].values}
+        self._contents = {_content(added[at], matching.new_gaps[at]) for at in added}
 
         # A value that a remaining element has as well is no evidence.
         self._common = {value for at in matching.sources.values() for value in matching.old[at].values}
@@ -37,11 +39,9 @@ class Removals:
         return self._shares_evidence(at) or self._may_have_left_no_evidence(at)
 
     def _may_have_new_id(self, at: int) -> bool:
-        """Another id is strong evidence of a replacement, so only the name or the position can outweigh it."""
-        old = self._matching.old[at]
-        successor = self._added[at].values if at in self._added else set()
-        evidence = successor.intersection(old.labels or old.significant).union(old.labels[:1])
-        return not evidence.isdisjoint(self._new_values)
+        """Another id marks a new element, unless nothing else differs."""
+        old, gap = self._matching.old[at], self._matching.old_gaps[at]
+        return _content(old, gap) in self._contents and not old.significant.isdisjoint(self._new_values)
 
     def _shares_evidence(self, at: int) -> bool:
         old, gap = self._matching.old[at], self._matching.old_gaps[at]
@@ -57,3 +57,8 @@ class Removals:
         old, gap = self._matching.old[at], self._matching.old_gaps[at]
         is_replaced = at in self._added and not self._matching.has_shrunk
         return is_replaced or not old.labels or (old.is_anonymous and (gap in self._gaps or self._has_shifted_copies))
+
+
+def _content(profile: Profile, gap: int) -> tuple[int | None, frozenset[bytes]]:
+    """A new element often repeats a single value, such as a status, so that value counts only in the same gap."""
+    return gap if profile.is_anonymous else None, frozenset(profile.values)

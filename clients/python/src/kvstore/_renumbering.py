@@ -16,25 +16,27 @@ def is_renumbered_in_place(old: list[Profile], new: list[Profile]) -> bool:
 def find_renumbered(old: list[Profile], new: list[Profile], pairs: dict[int, int]) -> dict[int, int]:
     """Returns the pairs with one name and two ids that share more values than the `pairs` of equal keys do.
 
-    Both dictionaries have the old position for each new one.
+    Both dictionaries have the old position for each new one. If all ids keep their positions, the edit is a change
+    in place.
     """
+    keeps_ids = all(one.id == other.id for one, other in zip(old, new, strict=False))
+    if keeps_ids and len(old) == len(new):
+        return {}
+
     shared = {at: len(old[source].values & new[at].values) for at, source in pairs.items()}
     targets = {source: at for at, source in pairs.items()}
     olds, news = places_of(profile.name for profile in old), places_of(profile.name for profile in new)
-    keeps_ids = all(one.id == other.id for one, other in zip(old, new, strict=False))
+    closes_gap = keeps_ids and len(new) < len(old)
+    is_permutation = len(pairs) == len(old) == len(new)
 
     renumbered = {}
     for name, places in olds.items():
         if len(places) == len(news[name]) == 1:
             [source], [at] = places, news[name]
             by_id = max(shared.get(at, -1), shared.get(targets.get(source, -1), -1))
-            # Numbers often pass from one element to the next, as ranks do. They count only if ids have closed a gap.
-            is_telling = bool(old[source].labels) or (keeps_ids and len(new) < len(old))
             by_name = len(old[source].values & new[at].values)
+            # A rank or a single status often passes from one element to the next, so the ids must confirm it.
+            is_telling = closes_gap or (bool(old[source].labels) and (by_name > 1 or is_permutation))
             if is_telling and old[source].has_other_id(new[at]) and 0 <= by_id < by_name:
                 renumbered[at] = source
-
-    # A single value, such as a status, can pass to another element without any exchange of elements.
-    is_exchange = set(renumbered) == set(renumbered.values())
-    is_single = all(old[source].is_anonymous for source in renumbered.values())
-    return {} if keeps_ids and len(old) == len(new) and is_single and not is_exchange else renumbered
+    return renumbered

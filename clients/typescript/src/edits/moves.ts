@@ -5,9 +5,8 @@ import { Profile, type Paths } from "./profile.js";
 
 /** Refuses an edit that may have moved a copy of an element, which would leave the undeclared members behind. */
 export class Moves {
-  readonly #removed: Profile[] = [];
-  /** The elements that only their position has paired with a successor. */
-  readonly #renamed: Profile[] = [];
+  /** The removed elements, and those that only their position has paired with a successor. */
+  readonly #missing: Profile[] = [];
   readonly #added: JsonNode[] = [];
 
   noteAdded(node: JsonNode): void {
@@ -15,33 +14,27 @@ export class Moves {
   }
 
   noteArray(matching: Matching): void {
-    for (const old of matching.gone()) if (!old.node.isReused) this.#removed.push(old);
+    for (const old of matching.gone()) if (!old.node.isReused) this.#missing.push(old);
 
     for (const [item, old] of matching.sources) {
       if (matching.anchors.has(item) || old.isAnonymous || item.names.includes(old.name)) continue;
-      this.#renamed.push(old);
+      this.#missing.push(old);
       this.#added.push(item.node);
     }
   }
 
   /** Throws an `UnclearElementError` if an element with undeclared members reappears elsewhere in the record. */
   check(before: JsonNode, paths: Paths): void {
-    const missing = [...this.#removed, ...this.#renamed];
-    if (this.#added.length === 0 || missing.length === 0) return;
+    if (this.#added.length === 0 || this.#missing.length === 0) return;
 
     const originals = before.walk().filter(node => node.members.size > 0).map(node => new Profile(node, paths));
-    const [keys, shapes] = [groupBy(originals, each => each.key), groupBy(originals, shapeAndName)];
+    const keys = groupBy(originals, each => each.key);
     const added = this.#added.map(node => new Profile(node, paths));
     const [addedKeys, addedLabels] = [new Set(added.map(each => each.key)), new Set(added.map(label))];
-    const addedShapes = new Set(added.map(shapeAndName));
 
-    for (const old of missing) {
+    for (const old of this.#missing) {
       const hasMovedId = old.id && single(keys.get(old.key)) && addedKeys.has(old.key);
       if (hasMovedId || addedLabels.has(label(old))) old.node.requireDeclared();
-    }
-    for (const old of this.#removed) {
-      const shape = shapeAndName(old);
-      if (old.labels.length > 0 && single(shapes.get(shape)) && addedShapes.has(shape)) old.node.requireDeclared();
     }
   }
 }
@@ -49,8 +42,4 @@ export class Moves {
 /** Each array may number its own elements, so an id counts together with the name. */
 function label(profile: Profile): string {
   return profile.id ? `${profile.key},${profile.name}` : profile.key || profile.node.text;
-}
-
-function shapeAndName(profile: Profile): string {
-  return JSON.stringify([...profile.node.members.keys()].sort()) + profile.name;
 }

@@ -12,6 +12,7 @@ export class Removals {
   readonly #haveIds: boolean;
   readonly #gaps: Set<number | undefined>;
   readonly #gapValues: Set<string>;
+  readonly #contents: Set<string>;
   /** A value that a remaining element has as well is no evidence. */
   readonly #common: Set<string>;
   readonly #newValues: Set<string>;
@@ -27,6 +28,7 @@ export class Removals {
     this.#haveIds = added.every(each => each.id !== "");
     this.#gaps = new Set(added.map(each => matching.gaps.get(each)));
     this.#gapValues = new Set(added.flatMap(each => this.#valuesInGap(each)));
+    this.#contents = new Set(added.map(each => this.#contentOf(each)));
 
     this.#common = new Set([...matching.sources.values()].flatMap(each => [...each.values]));
     this.#newValues = new Set(added.flatMap(each => [...each.values]).filter(value => !this.#common.has(value)));
@@ -45,11 +47,14 @@ export class Removals {
     return this.#sharesEvidence(old) || this.#mayHaveLeftNoEvidence(old);
   }
 
-  /** Another id is strong evidence of a replacement, so only the name or the position can outweigh it. */
+  /** Another id marks a new element, unless nothing else differs. */
   #mayHaveNewId(old: Profile): boolean {
-    const successor = this.#added.get(old.position);
-    const shared = (old.labels.length > 0 ? old.labels : old.significant).filter(value => successor?.values.has(value));
-    return [...shared, ...old.labels.slice(0, 1)].some(value => this.#newValues.has(value));
+    return this.#contents.has(this.#contentOf(old)) && old.significant.some(value => this.#newValues.has(value));
+  }
+
+  /** A new element often repeats a single value, such as a status, so that value counts only in the same gap. */
+  #contentOf(element: Profile): string {
+    return `${element.isAnonymous ? this.#matching.gaps.get(element) : ""}/${[...element.values].sort().join()}`;
   }
 
   #sharesEvidence(old: Profile): boolean {

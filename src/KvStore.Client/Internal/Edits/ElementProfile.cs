@@ -51,6 +51,8 @@ internal sealed class ElementProfile
     /// <summary>Whether an ordinary change can leave nothing by which to recognize the element.</summary>
     public bool IsAnonymous => Labels.Count == 0 || Values.Count == 1;
 
+    public static string Join(IEnumerable<string> values) => string.Join(',', values.Order(StringComparer.Ordinal));
+
     public bool HasOtherId(ElementProfile other) => HasId && other.HasId && Id != other.Id;
 
     public int CountShared(ElementProfile other) => Values.Count(other.Values.Contains);
@@ -80,8 +82,6 @@ internal sealed class ElementProfile
             if (isReference || (!isInArray && node.Kind == JsonValueKind.String)) Labels.Add(value);
         }
     }
-
-    private static string Join(IEnumerable<string> values) => string.Join(',', values.Order(StringComparer.Ordinal));
 
     private static bool IsReference(string name) =>
         name is "id" or [.., 'I', 'd'] or [.., >= 'a' and <= 'z', 'I', 'D'] or [.., '_', 'i', 'd'];

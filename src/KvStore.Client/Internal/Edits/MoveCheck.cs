@@ -5,9 +5,8 @@ namespace KvStore.Client.Internal.Edits;
 /// </summary>
 internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
 {
-    private readonly List<ElementProfile> _removed = [];
-    /// <summary>The elements that only their position has paired with a successor.</summary>
-    private readonly List<ElementProfile> _renamed = [];
+    /// <summary>The removed elements, and those that only their position has paired with a successor.</summary>
+    private readonly List<ElementProfile> _missing = [];
     private readonly List<ModelNode> _added = [];
 
     public void NoteAdded(ModelNode node)
@@ -17,12 +16,12 @@ internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
 
     public void NoteArray(ElementMatching matching)
     {
-        _removed.AddRange(matching.FindGone().Where(old => !old.Node.IsReused));
+        _missing.AddRange(matching.FindGone().Where(old => !old.Node.IsReused));
 
         foreach (var (item, old) in matching.Sources)
         {
             if (matching.Anchors.ContainsKey(item) || old.IsAnonymous || item.Names.Contains(old.Name)) continue;
-            _renamed.Add(old);
+            _missing.Add(old);
             _added.Add(item.Node);
         }
     }
@@ -30,30 +29,21 @@ internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
     /// <exception cref="UnclearElementException">An element with undeclared members reappears elsewhere.</exception>
     public void Check(ModelNode before)
     {
-        if (_added.Count == 0 || _removed.Count + _renamed.Count == 0) return;
+        if (_added.Count == 0 || _missing.Count == 0) return;
 
-        ElementProfile[] originals = [.. before.Walk().Where(node => node.Members.Count > 0).Select(profileOf)];
-        var (keys, shapes) = (originals.ToLookup(each => each.Key), originals.ToLookup(ShapeAndName));
+        var keys = before.Walk().Where(node => node.Members.Count > 0).ToLookup(node => profileOf(node).Key);
         ElementProfile[] added = [.. _added.Select(profileOf)];
         var addedKeys = added.Select(each => each.Key).ToHashSet();
-        var (addedLabels, addedShapes) = (added.Select(Label).ToHashSet(), added.Select(ShapeAndName).ToHashSet());
+        var addedLabels = added.Select(Label).ToHashSet();
 
-        foreach (var old in _removed.Concat(_renamed))
+        foreach (var old in _missing)
         {
             var hasMovedId = old.HasId && keys[old.Key].Count() == 1 && addedKeys.Contains(old.Key);
             if (hasMovedId || addedLabels.Contains(Label(old))) old.Node.RequireDeclared();
-        }
-        foreach (var old in _removed.Where(each => each.Labels.Count > 0))
-        {
-            var shape = ShapeAndName(old);
-            if (shapes[shape].Count() == 1 && addedShapes.Contains(shape)) old.Node.RequireDeclared();
         }
     }
 
     /// <summary>Each array may number its own elements, so an id counts together with the name.</summary>
     private static string Label(ElementProfile profile) =>
         profile.HasId ? $"{profile.Key},{profile.Name}" : profile.Key.Length > 0 ? profile.Key : profile.Node.Text;
-
-    private static string ShapeAndName(ElementProfile profile) =>
-        string.Join('\0', profile.Node.Members.Keys.Order(StringComparer.Ordinal).Append(profile.Name));
 }

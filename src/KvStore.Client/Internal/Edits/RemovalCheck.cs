@@ -15,6 +15,7 @@ internal sealed class RemovalCheck
     private readonly bool _haveIds;
     private readonly HashSet<int> _gaps;
     private readonly HashSet<(int Gap, string Value)> _gapValues;
+    private readonly HashSet<(int? Gap, string Values)> _contents;
     /// <summary>A value that a remaining element has as well is no evidence.</summary>
     private readonly HashSet<string> _common;
     private readonly HashSet<string> _newValues;
@@ -32,6 +33,7 @@ internal sealed class RemovalCheck
         _haveIds = added.All(each => each.HasId);
         _gaps = [.. added.Select(each => matching.Gaps[each])];
         _gapValues = [.. added.SelectMany(ValuesInGap)];
+        _contents = [.. added.Select(ContentOf)];
 
         _common = [.. matching.Sources.Values.SelectMany(each => each.Values)];
         _newValues = [.. added.SelectMany(each => each.Values).Except(_common)];
@@ -49,15 +51,15 @@ internal sealed class RemovalCheck
         return SharesEvidence(old) || MayHaveLeftNoEvidence(old);
     }
 
+    /// <summary>Another id marks a new element, unless nothing else differs.</summary>
+    private bool MayHaveNewId(ElementProfile old) =>
+        _contents.Contains(ContentOf(old)) && _newValues.Overlaps(old.Significant);
+
     /// <summary>
-    /// Another id is strong evidence of a replacement, so only the name or the position can outweigh it.
+    /// A new element often repeats a single value, such as a status, so that value counts only in the same gap.
     /// </summary>
-    private bool MayHaveNewId(ElementProfile old)
-    {
-        var successor = _added.GetValueOrDefault(old.Position)?.Values ?? [];
-        var shared = (old.Labels.Count > 0 ? old.Labels : old.Significant).Where(successor.Contains);
-        return _newValues.Overlaps(shared.Concat(old.Labels.Take(1)));
-    }
+    private (int? Gap, string Values) ContentOf(ElementProfile element) =>
+        (element.IsAnonymous ? _matching.Gaps[element] : null, ElementProfile.Join(element.Values));
 
     private bool SharesEvidence(ElementProfile old)
     {

@@ -15,15 +15,20 @@ internal static class Renumbering
 
     /// <summary>
     /// Returns the pairs with one name and two ids that share more values than the <paramref name="pairs"/> of equal
-    /// keys do. Both dictionaries have the old element for each new one.
+    /// keys do. Both dictionaries have the old element for each new one. If all ids keep their positions, the edit is a
+    /// change in place.
     /// </summary>
     public static Dictionary<ElementProfile, ElementProfile> Find(ElementProfile[] old, ElementProfile[] current,
         Dictionary<ElementProfile, ElementProfile> pairs)
     {
+        var keepsIds = old.Zip(current).All(pair => pair.First.Id == pair.Second.Id);
+        if (keepsIds && old.Length == current.Length) return [];
+
         var shared = new Dictionary<ElementProfile, int>();
         foreach (var (item, source) in pairs) shared[item] = shared[source] = source.CountShared(item);
         var news = current.ToLookup(each => each.Name);
-        var keepsIds = old.Zip(current).All(pair => pair.First.Id == pair.Second.Id);
+        var closesGap = keepsIds && current.Length < old.Length;
+        var isPermutation = pairs.Count == old.Length && pairs.Count == current.Length;
 
         var renumbered = new Dictionary<ElementProfile, ElementProfile>();
         foreach (var namesakes in old.GroupBy(each => each.Name))
@@ -32,16 +37,11 @@ internal static class Renumbering
             var (source, item) = (namesakes.Single(), news[namesakes.Key].Single());
 
             var byId = Math.Max(shared.GetValueOrDefault(item, -1), shared.GetValueOrDefault(source, -1));
-            // Numbers often pass from one element to the next, as ranks do. They count only if ids have closed a gap.
-            var isTelling = source.Labels.Count > 0 || (keepsIds && current.Length < old.Length);
-            if (isTelling && source.HasOtherId(item) && byId >= 0 && byId < source.CountShared(item))
-                renumbered[item] = source;
+            var byName = source.CountShared(item);
+            // A rank or a single status often passes from one element to the next, so the ids must confirm it.
+            var isTelling = closesGap || (source.Labels.Count > 0 && (byName > 1 || isPermutation));
+            if (isTelling && source.HasOtherId(item) && byId >= 0 && byId < byName) renumbered[item] = source;
         }
-
-        // A single value, such as a status, can pass to another element without any exchange of elements.
-        var places = renumbered.Keys.Select(each => each.Position).ToHashSet();
-        var isExchange = renumbered.Values.All(each => places.Contains(each.Position));
-        var isSingle = renumbered.Values.All(each => each.IsAnonymous);
-        return keepsIds && old.Length == current.Length && isSingle && !isExchange ? [] : renumbered;
+        return renumbered;
     }
 }
