@@ -95,3 +95,13 @@ def test_a_serializer_that_sorts_by_a_fraction_does_not_confuse_objects(edited: 
     heavy, light = {"weight": 2.5, "price": 2}, {"weight": 1.5, "price": 3}
     result = edited({"parcels": [heavy, light]}, SortedParcels, lambda load: load.parcels.remove(Parcel(weight=2.5)))
     assert result == {"parcels": [light]}
+
+
+def test_another_id_is_not_taken_for_a_new_element_when_an_object_leaves_the_array(edited: Edit) -> None:
+    def finish(board: Board) -> None:
+        board.done.append(board.waiting.pop(0))
+        board.waiting[0] = Line("3", "b", "paid")
+
+    lines = [{"id": "1", "sku": "a", "price": 2}, {"id": "2", "sku": "b", "price": 3}]
+    with pytest.raises(ValueError, match="'price'"):
+        edited({"todo": lines, "done": []}, Board, finish)

@@ -8,13 +8,18 @@ export class Moves {
   /** The removed elements, and those that only their position has paired with a successor. */
   readonly #missing: Profile[] = [];
   readonly #added: JsonNode[] = [];
+  /** Whether an object has left its array. A copy with a missing element's name may then have moved too. */
+  #hasMovedObjects = false;
 
   noteAdded(node: JsonNode): void {
     this.#added.push(node);
   }
 
   noteArray(matching: Matching): void {
-    for (const old of matching.gone()) if (!old.node.isReused) this.#missing.push(old);
+    for (const old of matching.gone()) {
+      if (old.node.isReused) this.#hasMovedObjects = true;
+      else this.#missing.push(old);
+    }
 
     for (const [item, old] of matching.sources) {
       if (matching.anchors.has(item) || old.isAnonymous || item.names.includes(old.name)) continue;
@@ -31,10 +36,11 @@ export class Moves {
     const keys = groupBy(originals, each => each.key);
     const added = this.#added.map(node => new Profile(node, paths));
     const [addedKeys, addedLabels] = [new Set(added.map(each => each.key)), new Set(added.map(label))];
+    const suspectNames = new Set(this.#hasMovedObjects ? added.map(each => each.name) : []);
 
     for (const old of this.#missing) {
       const hasMovedId = old.id && single(keys.get(old.key)) && addedKeys.has(old.key);
-      if (hasMovedId || addedLabels.has(label(old))) old.node.requireDeclared();
+      if (hasMovedId || addedLabels.has(label(old)) || suspectNames.has(old.name)) old.node.requireDeclared();
     }
   }
 }

@@ -8,6 +8,10 @@ internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
     /// <summary>The removed elements, and those that only their position has paired with a successor.</summary>
     private readonly List<ElementProfile> _missing = [];
     private readonly List<ModelNode> _added = [];
+    /// <summary>
+    /// Whether an object has left its array. A copy with a missing element's name may then have moved too.
+    /// </summary>
+    private bool _hasMovedObjects;
 
     public void NoteAdded(ModelNode node)
     {
@@ -16,7 +20,9 @@ internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
 
     public void NoteArray(ElementMatching matching)
     {
-        _missing.AddRange(matching.FindGone().Where(old => !old.Node.IsReused));
+        var gone = matching.FindGone();
+        _missing.AddRange(gone.Where(old => !old.Node.IsReused));
+        _hasMovedObjects |= gone.Any(old => old.Node.IsReused);
 
         foreach (var (item, old) in matching.Sources)
         {
@@ -35,11 +41,13 @@ internal sealed class MoveCheck(Func<ModelNode, ElementProfile> profileOf)
         ElementProfile[] added = [.. _added.Select(profileOf)];
         var addedKeys = added.Select(each => each.Key).ToHashSet();
         var addedLabels = added.Select(Label).ToHashSet();
+        HashSet<string> suspectNames = _hasMovedObjects ? [.. added.Select(each => each.Name)] : [];
 
         foreach (var old in _missing)
         {
             var hasMovedId = old.HasId && keys[old.Key].Count() == 1 && addedKeys.Contains(old.Key);
-            if (hasMovedId || addedLabels.Contains(Label(old))) old.Node.RequireDeclared();
+            if (hasMovedId || addedLabels.Contains(Label(old)) || suspectNames.Contains(old.Name))
+                old.Node.RequireDeclared();
         }
     }
 
