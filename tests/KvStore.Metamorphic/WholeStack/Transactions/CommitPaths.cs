@@ -5,7 +5,6 @@ using KvStore.Jepsen.Workloads.Serializability;
 using KvStore.Metamorphic.WholeStack.World;
 using KvStore.Node;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
