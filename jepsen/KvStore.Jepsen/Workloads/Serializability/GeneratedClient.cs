@@ -26,6 +26,7 @@ internal sealed class GeneratedClient(KvClient client, GeneratorScene scene, Gen
     /// <summary>Reads all keys, indexes and jobs, so that the serial order must also explain the final state.</summary>
     public async Task ReadEverythingAsync()
     {
+        history.IsQuiet = true;
         await history.RecordAsync(call => CommitAsync(call, new([], [new Step.Scan(GeneratedKeys.All)], [])));
         await history.RecordAsync(ListJobsAsync);
 

@@ -17,6 +17,9 @@ internal sealed class GeneratedHistory(Func<long> now)
 
     public IEnumerable<GeneratedCall> Calls => _calls;
 
+    /// <summary>Whether the load has ended, so that no rival or dropped index can excuse a failed call.</summary>
+    public bool IsQuiet { get; set; }
+
     /// <summary>Whether a fault or an overload explains the error.</summary>
     public static bool IsOutage(KvException error) =>
         error is { IsTransient: true } or { OutcomeUnknown: true } or KvSessionExpiredException;
@@ -36,8 +39,7 @@ internal sealed class GeneratedHistory(Func<long> now)
             _calls.Enqueue(call);
             throw;
         }
-        catch (KvException e) when (e is KvConflictException or KvCompactedException
-            or { Reason: KvErrorReason.IndexNotFound or KvErrorReason.IndexNotReady })
+        catch (KvException e) when (!IsQuiet && IsCausedByRival(e))
         {
             // The call has had no effect, and its reads were never valid.
             return;
@@ -56,4 +58,7 @@ internal sealed class GeneratedHistory(Func<long> now)
         call.Ended = now();
         _calls.Enqueue(call);
     }
+
+    private static bool IsCausedByRival(KvException error) => error is KvConflictException or KvCompactedException
+        or { Reason: KvErrorReason.IndexNotFound or KvErrorReason.IndexNotReady };
 }
