@@ -10,7 +10,7 @@ internal static class TransactionsCommand
     /// <summary>The gate's seeds are 0 to this number minus one. Only they may find planted bugs.</summary>
     private const ulong GateSeeds = 42;
 
-    /// <summary>Some combinations occur only a few times in the gate, so any change of the code can lose them.</summary>
+    /// <summary>Some combinations are rare in the gate, so any change of the code can lose them.</summary>
     private const int FurtherSeedsMax = 150;
 
     private static readonly SeedsCommand Command = new("transactions",
