@@ -91,6 +91,19 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         CancellationToken cancellationToken) => (await _client.Keyspace(keyspace)
         .CompareAndSwapAsync(key, KvExpectation.Absent, value, null, cancellationToken).ConfigureAwait(false)).Swapped;
 
+    public async Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
+        (await _client.Keyspace(keyspace).Transaction().Then(KvOperation.Get(key))
+            .CommitAsync(null, cancellationToken).ConfigureAwait(false)).Revision;
+
+    public async Task<bool> TryCreateSinceAsync(string keyspace, KvBytes key, KvBytes value, ulong revision,
+        CancellationToken cancellationToken) => (await _client.Keyspace(keyspace).Transaction()
+        .When(KvCompare.Missing(key), KvCompare.UnchangedSince(key, revision))
+        .Then(KvOperation.Put(key, value)).CommitAsync(null, cancellationToken).ConfigureAwait(false)).Succeeded;
+
+    public async Task ReplaceAsync(string keyspace, KvBytes key, KvBytes expected, KvBytes value,
+        KvWriteOptions? options, CancellationToken cancellationToken) => await _client.Keyspace(keyspace)
+        .CompareAndSwapAsync(key, expected, value, options, cancellationToken).ConfigureAwait(false);
+
     public async Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
         CancellationToken cancellationToken)
     {

@@ -60,6 +60,19 @@ internal interface IBackupCluster
     /// <summary>Puts a key, or returns false if it exists.</summary>
     Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, CancellationToken cancellationToken);
 
+    /// <summary>Returns the current revision of the range that contains a key.</summary>
+    Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Puts a key, or returns false if it exists or may have existed after a revision. Needs cluster version 3.
+    /// </summary>
+    Task<bool> TryCreateSinceAsync(string keyspace, KvBytes key, KvBytes value, ulong revision,
+        CancellationToken cancellationToken);
+
+    /// <summary>Puts a key, unless it is missing or its value is not the expected one.</summary>
+    Task ReplaceAsync(string keyspace, KvBytes key, KvBytes expected, KvBytes value, KvWriteOptions? options,
+        CancellationToken cancellationToken);
+
     /// <summary>
     /// Puts keys of one keyspace atomically with their versions, or returns false if one of them exists. Needs cluster
     /// version 9.

@@ -26,6 +26,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     private readonly string _key =
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
     private string _progress = "";
+    /// <summary>The marker's value, as this run has found or created it.</summary>
+    private string _stored = "";
     private bool _canExpire;
 
     /// <summary>Whether an earlier run has begun this restore.</summary>
@@ -69,51 +71,28 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         var identity = $"{source.Full.ClusterId} {source.Folder.Name} {target.Keyspace} "
             + $"{Convert.ToHexStringLower(target.Prefix.Span)} "
             + $"{(source.At is { } at ? RecoveryPoints.Format(at) : "newest")} ";
-        if (await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false) is { } started)
-        {
-            var creates = started.EndsWith(CreatesSuffix, StringComparison.Ordinal);
-            _progress = creates ? started[..^CreatesSuffix.Length] : started;
-            ExpiredKeys = TakeCount(ExpiredSeparator);
-            WrittenKeys = TakeCount(WrittenSeparator);
-            RequireSameTreatmentOfExpiredKeys(identity);
-            if (target.SkipsExpired) Started = FindStart() ?? Started;
-            identity += Mode;
-            if (!_progress.StartsWith(identity, StringComparison.Ordinal)
-                || !int.TryParse(_progress.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
-                || segments > source.Segments.Count)
-                throw new KvBackupException(KvBackupError.Failed,
-                    $"a different restore into this target is unfinished ({started}). Run that restore again, or "
-                    + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
-            Ambient.Sometimes("a restore resumes");
-            notices.Inform("resuming an unfinished restore");
-            IsResumed = true;
-            RestoresDefinitions |= creates || KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
-            var first = source.Segments.First;
-            return segments == source.Segments.Count ? source : await source
-                .ThroughAsync(first, first + segments - 1, source.At, cancellationToken).ConfigureAwait(false);
-        }
-        if (target.IsWholeCluster)
-            await cluster.PrepareRestoreAsync(source.Revision, source.Leases, source.EtcdRevisions, cancellationToken)
-                .ConfigureAwait(false);
-        else RestoresDefinitions = KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
-        var suffix = RestoresDefinitions && !target.IsWholeCluster ? CreatesSuffix : "";
-        _progress = $"{identity}{Mode}{source.Segments.Count}";
 
-        // The marker of a killed run can still arrive. The first marker stays, so that all runs restore the same state.
-        var isFirst = await cluster.TryCreateAsync(Keyspace, _key, _progress + suffix, cancellationToken)
-            .ConfigureAwait(false);
-        return isFirst ? source : await BeginAsync(source, cancellationToken).ConfigureAwait(false);
+        var started = await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
+        if (started is null)
+        {
+            await PrepareAsync(source, map, identity, cancellationToken).ConfigureAwait(false);
+            started = await CreateOrReadAsync(map, cancellationToken).ConfigureAwait(false);
+        }
+
+        return started is null ? source
+            : await ResumeAsync(source, map, identity, started, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Records that only the users remain. The marker may outlive their import, and a repeated restore must then not
-    /// write the keys again, because clients may have changed them.
+    /// write the keys again, because clients may have changed them. The write is conditional, so that a killed run's
+    /// request cannot bring back the marker of a finished restore.
     /// </summary>
     public Task EndKeysAsync(long written, long expired, CancellationToken cancellationToken)
     {
         WrittenKeys = written;
         var expiredSuffix = target.SkipsExpired ? $"{ExpiredSeparator}{expired}" : "";
-        return cluster.PutAsync(Keyspace, _key, $"{_progress}{WrittenSeparator}{written}{expiredSuffix}",
+        return cluster.ReplaceAsync(Keyspace, _key, _stored, $"{_progress}{WrittenSeparator}{written}{expiredSuffix}",
             _canExpire ? new KvWriteOptions { TimeToLive = LastStepTimeToLive } : null, cancellationToken);
     }
 
@@ -128,6 +107,70 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             notices.Inform("the restore is complete. The restored users do not permit it to delete its marker, "
                 + (_canExpire ? "which expires in an hour" : $"so run: kvctl del --keyspace {Keyspace} {_key}"));
         }
+    }
+
+    /// <summary>Raises the counters of a whole cluster, and composes the marker of a first run.</summary>
+    private async Task PrepareAsync(RestoreSource source, KvClusterMap map, string identity,
+        CancellationToken cancellationToken)
+    {
+        if (target.IsWholeCluster)
+            await cluster.PrepareRestoreAsync(source.Revision, source.Leases, source.EtcdRevisions, cancellationToken)
+                .ConfigureAwait(false);
+        else RestoresDefinitions = KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
+
+        _progress = $"{identity}{Mode}{source.Segments.Count}";
+        _stored = _progress + (RestoresDefinitions && !target.IsWholeCluster ? CreatesSuffix : "");
+    }
+
+    /// <summary>Creates the marker and returns null, or returns the marker that another run has created.</summary>
+    /// <remarks>
+    /// The marker of a killed run can arrive late. It must not replace the next run's marker, so that all runs restore
+    /// the same state. It must not appear after that run either, where it would permit a restore over live data. Its
+    /// condition needs a revision from after <see cref="PrepareAsync"/>, which compacts all earlier revisions.
+    /// </remarks>
+    private async Task<string?> CreateOrReadAsync(KvClusterMap map, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            ulong? checkedAt = ClusterFeature.CrossRange.IsEnabledAt(map.ClusterVersion)
+                ? await cluster.RevisionAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) : null;
+            if (await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false) is { } other) return other;
+
+            var creation = checkedAt is { } revision
+                ? cluster.TryCreateSinceAsync(Keyspace, _key, _stored, revision, cancellationToken)
+                : cluster.TryCreateAsync(Keyspace, _key, _stored, cancellationToken);
+            if (await creation.ConfigureAwait(false)) return null;
+        }
+    }
+
+    /// <summary>Continues from an earlier run's marker, and returns the source as that run has chosen it.</summary>
+    private async Task<RestoreSource> ResumeAsync(RestoreSource source, KvClusterMap map, string identity,
+        string started, CancellationToken cancellationToken)
+    {
+        var creates = started.EndsWith(CreatesSuffix, StringComparison.Ordinal);
+        _stored = started;
+        _progress = creates ? started[..^CreatesSuffix.Length] : started;
+        ExpiredKeys = TakeCount(ExpiredSeparator);
+        WrittenKeys = TakeCount(WrittenSeparator);
+        RequireSameTreatmentOfExpiredKeys(identity);
+        if (target.SkipsExpired) Started = FindStart() ?? Started;
+
+        identity += Mode;
+        if (!_progress.StartsWith(identity, StringComparison.Ordinal)
+            || !int.TryParse(_progress.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
+            || segments > source.Segments.Count)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"a different restore into this target is unfinished ({started}). Run that restore again, or "
+                + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
+
+        Ambient.Sometimes("a restore resumes");
+        notices.Inform("resuming an unfinished restore");
+        IsResumed = true;
+        RestoresDefinitions |= creates || KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
+
+        var first = source.Segments.First;
+        return segments == source.Segments.Count ? source : await source
+            .ThroughAsync(first, first + segments - 1, source.At, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Removes a trailing count from the marker's text, and returns it.</summary>

@@ -145,6 +145,15 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
         return Observe(Step(() => _real.TryCreateAsync(keyspace, key, value, token)));
     }
 
+    public Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken token) =>
+        Read(() => _real.RevisionAsync(keyspace, key, token));
+
+    public Task<bool> TryCreateSinceAsync(string keyspace, KvBytes key, KvBytes value, ulong revision,
+        CancellationToken token) => Step(() => _real.TryCreateSinceAsync(keyspace, key, value, revision, token));
+
+    public Task ReplaceAsync(string keyspace, KvBytes key, KvBytes expected, KvBytes value, KvWriteOptions? options,
+        CancellationToken token) => Step(() => _real.ReplaceAsync(keyspace, key, expected, value, options, token));
+
     public Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
         CancellationToken token)
     {
