@@ -96,6 +96,14 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         }
     }
 
+    /// <summary>
+    /// Returns the error of a refused administrative change. No session records the result of an earlier attempt, and
+    /// a concurrent change can make the repetition fail, so the refusal proves nothing about that attempt.
+    /// </summary>
+    internal static NodeError OfRefusedChange(in CommandResult result) =>
+        OfRefusal(NodeErrorCode.FailedPrecondition, result, "the change was refused")
+            with { OutcomeUnknown = result.HasUnansweredAttempt };
+
     private static NodeError Describe(NodeErrorCode code, in CommandResult result, string fallback) =>
         result.ReadRefusal() is { } refusal
             ? new NodeError(code, refusal.Message)
@@ -143,4 +151,8 @@ public sealed class NodeException(NodeError error) : Exception(error.Message, er
     public NodeError Error { get; } = error;
 
     public static NodeException Invalid(string message) => new(NodeErrorCode.InvalidArgument, message);
+
+    /// <summary>Like <see cref="NodeError.OfRefusedChange"/>, but with the caller's code and message.</summary>
+    internal static NodeException Refused(in CommandResult result, NodeErrorCode code, string message) =>
+        new(new NodeError(code, message) { OutcomeUnknown = result.HasUnansweredAttempt });
 }

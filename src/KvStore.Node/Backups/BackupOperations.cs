@@ -135,8 +135,10 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
             throw Failure(
                 new(NodeErrorCode.InvalidArgument, "number or lease_number is too large: the counters would overflow"));
 
-        NodeException Failure(NodeError error) =>
-            new(error with { OutcomeUnknown = results.Exists(result => result.Status == CommandStatus.Ok) });
+        NodeException Failure(NodeError error) => new(error with { OutcomeUnknown = results.Exists(MayBeApplied) });
+
+        static bool MayBeApplied(CommandResult result) =>
+            result.Status == CommandStatus.Ok || result.HasUnansweredAttempt;
     }
 
     /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>

@@ -73,8 +73,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
             deadline, CallRetry.UntilAnswered, (_, result, error) =>
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult();
-                else done.SetException(new NodeException(error ?? NodeError.OfRefusal(
-                    NodeErrorCode.FailedPrecondition, result, "the change was refused")));
+                else done.SetException(new NodeException(error ?? NodeError.OfRefusedChange(result)));
             });
         return done.Task;
     }

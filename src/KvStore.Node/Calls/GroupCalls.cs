@@ -282,7 +282,8 @@ internal sealed class GroupCalls : NodeWorker
     {
         if (result.Status != CommandStatus.LeaseClosing)
         {
-            Complete(call, index, result, null);
+            var isInDoubt = call.HasLostAttempt && call.Command is not null && result.Status != CommandStatus.Ok;
+            Complete(call, index, result with { HasUnansweredAttempt = isInDoubt }, null);
             return;
         }
         if (call.Command?.RevokeLease is { Continues: false } revoke)

@@ -19,10 +19,10 @@ internal static class StandbyProposals
             var result = await CallTasks.AskAsync(completed => calls.Call(group, command, deadline,
                 command.Replicate is null ? CallRetry.UntilAnswered : CallRetry.WhenRefused, completed));
             if (result.Status == CommandStatus.EpochNotMatch)
-                throw new NodeException(NodeErrorCode.Unavailable,
+                throw NodeException.Refused(result, NodeErrorCode.Unavailable,
                     "a range is moving, or has not received the fence; try again");
             if (result.Status != CommandStatus.Ok)
-                throw new NodeException(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
+                throw NodeException.Refused(result, NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
             return result;
         }
     }

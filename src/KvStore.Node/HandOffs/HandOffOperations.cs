@@ -32,8 +32,7 @@ public sealed class HandOffOperations
             CallRetry.UntilAnswered, (_, result, error) =>
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
-                else done.SetException(new NodeException(error ?? NodeError.OfRefusal(
-                    NodeErrorCode.FailedPrecondition, result, "the change was refused")));
+                else done.SetException(new NodeException(error ?? NodeError.OfRefusedChange(result)));
             });
         return await done.Task;
     }

@@ -160,9 +160,7 @@ public sealed class KeyspaceOperations
     {
         Map.Require(ClusterFeature.Keyspaces);
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
-        if (result.Status != CommandStatus.Ok)
-            throw new NodeException(
-                NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result, result.DescribeRefusal()));
+        if (result.Status != CommandStatus.Ok) throw new NodeException(NodeError.OfRefusedChange(result));
         await Maps.ReadAsync(deadline).AfterEffect();
         return new KeyspaceId(result.Id);
     }

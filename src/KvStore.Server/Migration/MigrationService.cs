@@ -118,10 +118,10 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
     private static MigrationStatus StatusOf(CommandResult result, string keyspace)
     {
         if (result.Status == CommandStatus.FailedPrecondition)
-            throw new NodeException(NodeErrorCode.FailedPrecondition,
+            throw NodeException.Refused(result, NodeErrorCode.FailedPrecondition,
                 $"keyspace '{keyspace}': {result.DescribeRefusal()}");
         if (result.Status != CommandStatus.Ok)
-            throw new NodeException(NodeErrorCode.Unavailable,
+            throw NodeException.Refused(result, NodeErrorCode.Unavailable,
                 $"keyspace '{keyspace}' is moving, or has not been created in its group yet; try again");
         var progress = MigrationProgress.Parser.ParseFrom(result.Response);
         var state = progress.State ?? new MigrationState();

@@ -38,6 +38,12 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
         init => _content = value;
     }
 
+    /// <summary>
+    /// Whether another attempt of the refused command got no answer, so that it may have been applied. Only the
+    /// calling node sets this, and it is neither stored nor sent.
+    /// </summary>
+    internal bool HasUnansweredAttempt { get; init; }
+
     /// <summary>Decodes the reason of a refused command. Returns null if the result has none.</summary>
     internal Refusal? ReadRefusal() =>
         Status != CommandStatus.Ok && Response is { Length: > 0 } bytes ? RefusalEncoding.Decode(bytes) : null;

@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Keyspaces;
@@ -29,6 +30,25 @@ public sealed class PartialEffectTests
 
         Assert.All(denied, name => Assert.Null(world.Map.FindKeyspace(name)));
         Assert.NotEqual(0, unknown);
+    }
+
+    [Fact]
+    public void The_refusal_of_a_repeated_change_does_not_deny_the_attempt_whose_answer_was_lost()
+    {
+        using var cluster = new KeyspaceCluster(seed: 1);
+        var (world, id) = (cluster.World, cluster.Create().Id);
+        var leader = world.WaitForLeaderOf(GroupId.Meta);
+        var caller = world.Up.First(node => node != leader);
+        world.Network.Filter = (_, to, frame) => to != caller.Id || frame.Replies.Count == 0;
+        var change = caller.Node.Keyspaces.SetQuotaAsync(id, 1 << 20, world.SoonEnough);
+        world.RunUntil(() => leader.Node.Map!.Find(id)!.Quota?.Bytes == 1 << 20, TimeSpan.FromSeconds(1));
+
+        var drop = new KeyspaceDrop { KeyspaceId = id.Value, UnixTimeMs = world.WallClock.ToUnixTimeMilliseconds() };
+        world.Run(leader.Node.Keyspaces.ChangeAsync(new() { DropKeyspace = drop }, world.SoonEnough));
+        world.Network.Filter = null;
+
+        var error = Assert.Throws<NodeException>(() => world.Run(change)).Error;
+        Assert.Equal((NodeErrorCode.FailedPrecondition, true), (error.Code, error.OutcomeUnknown));
     }
 
     [Theory]

@@ -1,5 +1,7 @@
 using Grpc.Core;
+using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Raft;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Methods;
 using KvStore.Server.Time;
@@ -9,17 +11,26 @@ namespace KvStore.Server.Tests.Pipeline;
 /// <summary>After a forwarded change has lost its answer, no refusal may claim that nothing changed.</summary>
 public sealed class LostChangeTests(PipelineNode node) : IClassFixture<PipelineNode>
 {
-    [Fact]
-    public async Task The_node_remembers_that_a_keyspace_may_have_been_created()
+    [Theory]
+    [InlineData(NodeErrorCode.FailedPrecondition)]
+    [InlineData(NodeErrorCode.NotFound)]
+    [InlineData(NodeErrorCode.ResourceExhausted)]
+    public async Task The_refusal_of_a_repeated_creation_keeps_its_cause_and_admits_an_effect(NodeErrorCode code)
     {
-        var method = MethodTable.Of<CreateKeyspaceRequest, KeyspaceDescriptor>();
-        var context = FakeRequest.ContextOf(method);
-        var search = new LeaderSearch(node.Home.Server.Node!, new BootTimeSource(), context, new());
+        using var router = new Router(node.Home.Server.Node!, new BootTimeSource(), tls: null, static _ => false);
+        var context = FakeRequest.ContextOf(MethodTable.Of<CreateKeyspaceRequest, KeyspaceDescriptor>());
+        var attempts = new Queue<Exception>(
+        [
+            new RpcException(new Status(StatusCode.Unavailable, "the response has ended")),
+            new NodeException(code, "refused"),
+        ]);
 
-        await search.RefusedAsync(new RpcException(new Status(StatusCode.Unavailable, "the response has ended")),
-            method.EffectOf(new CreateKeyspaceRequest { RequestId = 1 }));
+        var failure = await Assert.ThrowsAsync<NodeException>(() => router.ServeAsync(context,
+            new CreateKeyspaceRequest { RequestId = 1 }, new Routing(ReplicaRequirement.Leader), () => GroupId.Meta,
+            group => group, _ => Task.FromException<KeyspaceDescriptor>(attempts.Dequeue())));
 
-        Assert.True(search.LostWrite?.OutcomeUnknown);
+        Assert.Equal((code, "refused", true),
+            (failure.Error.Code, failure.Error.Message, failure.Error.OutcomeUnknown));
     }
 
     [Fact]
