@@ -39,9 +39,17 @@ public sealed class PartialEffectTests
         var (world, id) = (cluster.World, cluster.Create().Id);
         var leader = world.WaitForLeaderOf(GroupId.Meta);
         var caller = world.Up.First(node => node != leader);
-        world.Network.Filter = (_, to, frame) => to != caller.Id || frame.Replies.Count == 0;
+        var lostReplies = 0;
+        world.Network.Filter = (_, to, frame) =>
+        {
+            var replies = to == caller.Id ? frame.Replies.Count : 0;
+            lostReplies += replies;
+            return replies == 0;
+        };
+
         var change = caller.Node.Keyspaces.SetQuotaAsync(id, 1 << 20, world.SoonEnough);
-        world.RunUntil(() => leader.Node.Map!.Find(id)!.Quota?.Bytes == 1 << 20, TimeSpan.FromSeconds(1));
+        world.RunUntil(() => lostReplies > 0, TimeSpan.FromSeconds(1));
+        Assert.Equal(1UL << 20, leader.Node.Map!.Find(id)!.Quota?.Bytes);
 
         var drop = new KeyspaceDrop { KeyspaceId = id.Value, UnixTimeMs = world.WallClock.ToUnixTimeMilliseconds() };
         world.Run(leader.Node.Keyspaces.ChangeAsync(new() { DropKeyspace = drop }, world.SoonEnough));
