@@ -22,9 +22,11 @@ internal sealed class Holders(StackWorld world) : Workload(world)
         _holders[caller] = [];
         for (var i = 0; i < HoldersPerCaller; i++)
         {
-            var client = World.Connect(World.Primary);
+            var name = $"holder {_holders.Count}.{i}";
+            var options = new KvClientOptions { LoggerFactory = new WatchFailoverCheck(World, name) };
+            var client = KvClient.Create(World.Primary.Endpoints(), World.Attach(options, World.Application));
             await client.Cluster.MapAsync();
-            _holders[caller].Add(new Caller(World, client, $"holder {_holders.Count}.{i}", ProgressCheck.CallBound));
+            _holders[caller].Add(new Caller(World, client, name, ProgressCheck.CallBound));
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed record CallNeeds(CallKind Kind, params KvRange[] Keys)
             GroupRole.AnyData => map.Ranges.All(range => down.Contains(range.Group)),
             GroupRole.System => down.Contains(map.Resolve(KeyspaceId.System, default)!.Group),
             GroupRole.Keys => ownRanges.Where(HasKeys).Any(IsUnavailable),
-            GroupRole.Replica => ownRanges.Where(HasKeys).Any(HasNoRunningReplica),
+            GroupRole.Replica => ownRanges.Where(HasKeys).Any(range => HasNoRunningReplica(range) || AwaitsMap(range)),
             GroupRole.Indexes => map.Ranges.Where(range => IndexesKeys(range, map)).Any(IsUnavailable),
             GroupRole.Keyspace => ownRanges.Any(IsUnavailable),
             GroupRole.Home => down.Contains(Home!.Value),
@@ -39,9 +39,11 @@ internal sealed record CallNeeds(CallKind Kind, params KvRange[] Keys)
             _ => throw new InvalidOperationException($"The role {role} is unknown."),
         });
 
-        bool IsUnavailable(RangeDescriptor range) => down.Contains(range.Group)
-            || (down.Contains(GroupId.Meta) && IsChangingHands(range, map)) || IsLockedBy(down, range, site)
-            || AwaitsTarget(range);
+        bool IsUnavailable(RangeDescriptor range) => down.Contains(range.Group) || AwaitsMap(range)
+            || IsLockedBy(down, range, site) || AwaitsTarget(range);
+
+        // A closed range serves no call, not even a stale read, until the map has the outcome of its move.
+        bool AwaitsMap(RangeDescriptor range) => down.Contains(GroupId.Meta) && IsChangingHands(range, map);
 
         // The part of a split that stays is closed until the target has opened the other part.
         bool AwaitsTarget(RangeDescriptor range) => map.HandOffs.Any(handOff => handOff.Kept?.Id == range.Id

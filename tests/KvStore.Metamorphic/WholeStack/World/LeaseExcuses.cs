@@ -14,6 +14,9 @@ internal sealed class LeaseExcuses(StackWorld world, Site site)
     /// <summary>The part of its TTL that a lease is still safe for when its renewal is due.</summary>
     private const double RenewalShare = 0.95 - (1.0 / 3);
 
+    /// <summary>The attempts that a frozen leader may cost according to docs/guide/leases.md.</summary>
+    private const int PromisedAttempts = 3;
+
     /// <summary>The faults that only take replicas away. Any other fault can delay a renewal without a bound.</summary>
     private static readonly string[] NodeLosses = ["kill", "pause", "isolate", "partition", QuorumLoss.FaultName];
 
@@ -74,9 +77,17 @@ internal sealed class LeaseExcuses(StackWorld world, Site site)
         // frozen leader. An isolated leader refuses at once, so it costs no such attempt.
         var frozenNodes = recent.Max(each => each.FrozenNodes);
         var lostAttempts = (int)((leaderless + RetryTime) / AttemptTimeout) + frozenNodes;
+
+        // A node without a replica does not see the election, so it can forward a further attempt to the frozen leader.
+        if (leaderless > TimeSpan.Zero && HasNodeWithoutReplica())
+            lostAttempts = Math.Max(lostAttempts, PromisedAttempts);
+
         return frozenNodes > 0 && lostAttempts * AttemptTimeout > renewalTime - BackoffMax
             ? $"{fault}, which cost {lostAttempts} attempts" : null;
     }
+
+    private bool HasNodeWithoutReplica() =>
+        site.Core.NewestMap()?.Groups.Any(group => group.Replicas.Count < site.Cluster.Nodes.Count) == true;
 
     /// <summary>A leader that has lost its quorum stays in office for a time, but renews nothing.</summary>
     private bool CanCommit(GroupDescriptor group)
