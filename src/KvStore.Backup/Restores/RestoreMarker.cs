@@ -61,7 +61,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     public bool Is(string keyspace, KvBytes key) => keyspace == Keyspace && key == (KvBytes)_key;
 
     /// <returns>The source, without the segments that were added since the restore was first started.</returns>
-    /// <exception cref="KvBackupException">The target is not suitable. Nothing was changed.</exception>
+    /// <exception cref="KvBackupException">The target is not suitable. No key was written.</exception>
     public async Task<RestoreSource> BeginAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
