@@ -119,6 +119,10 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     public async Task Watchers_that_do_not_read_and_growing_keys_never_exceed_the_limit()
     {
         await StallWatchersAsync();
+
+        // The node may refuse writes until it has collected the watchers' buffers.
+        await Patiently.UntilAsync(async () => await MemoryAsync() is { Level: < KvMemoryLevel.NearlyFull } memory
+            && memory.BytesByUse["watches"] < 1 << 20, "the node accepts writes");
         var refusal = await FillAsync();
         Assert.Equal(KvErrorReason.MemoryFull, refusal.Reason);
         Assert.NotNull(await _client.GetAsync($"fill/0/{Padding}"));

@@ -7,6 +7,7 @@ using KvStore.Client;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using KvStore.Server.Tests.Http;
+using KvStore.Server.Time;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Watches;
@@ -25,6 +26,12 @@ public sealed class WatchContinuityTests : IDisposable
         await using var nodes = await SomeNodes.StartAsync(3, 3, [.. disks]);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         var group = nodes.Server(1).Node!.Map!.Ranges.Single(range => range.IsEtcd).Group;
+
+        // A replica of a new cluster refuses etcd watches until it has a leader and has caught up.
+        var (replicas, time) = (new ulong[] { 1, 2, 3 }.Select(id => nodes.Server(id).Node!), new BootTimeSource());
+        await Patiently.UntilAsync(() => replicas.All(node => node.CurrentGroups(time.Now).Contains(group)),
+            "every replica is current");
+
         var follower = Enumerable.Range(0, 3).First(i => !nodes.Server((ulong)i + 1).Node!.Leads(group));
         await using var events =
             new ApiClient(_http, nodes.Endpoints[follower], "etcd").WatchAsync("watch").GetAsyncEnumerator();
