@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from .waiting import TIME_LIMIT
+from .waiting import TIME_LIMIT, wait_until
 
 CERTIFICATES = Path(".kvstore/certs").absolute()
 AUTHORITY = str(CERTIFICATES / "ca.crt")
@@ -62,7 +62,25 @@ class Cluster:
         target = ["--endpoints", ",".join(self.endpoints)] if self.scheme == "http" else []
         command = [os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *target, *words]
         directory = "../plain" if target else "."
-        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, cwd=directory).stdout
+        try:
+            return subprocess.check_output(command, input=stdin, stderr=subprocess.PIPE, text=True, cwd=directory)
+        except subprocess.CalledProcessError as failure:
+            failure.add_note(failure.stderr)
+            raise
+
+    def split(self, keyspace: str, key: str) -> None:
+        """Waits for other splits and moves, because a group takes part in one hand-off at a time."""
+
+        def try_to_split() -> bool:
+            try:
+                self.kvctl("range", "split", key, "--keyspace", keyspace)
+            except subprocess.CalledProcessError as failure:
+                if "wait until that ends" not in failure.stderr:
+                    raise
+                return False
+            return True
+
+        wait_until(try_to_split)
 
 
 PLAIN = Cluster("http", int(os.environ["PLAIN_PORT"]))

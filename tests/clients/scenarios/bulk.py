@@ -179,7 +179,7 @@ def bulk_calls_accept_the_longest_keys_while_their_range_splits(stage: Stage) ->
         held = stage.proxy.intercept(DATA_CALL)
         deletion = kv.start("delete_in_steps", prefix)
         held.wait()
-        PLAIN.kvctl("range", "split", f"{prefix}100", "--keyspace", keyspace)
+        PLAIN.split(keyspace, f"{prefix}100")
         held.deliver()
         assert [deletion.result(), kv.count(prefix)] == [count, 0]
 

@@ -53,7 +53,7 @@ def exclusive_keyspace() -> Iterator[None]:
 def _create_keyspace_once() -> None:
     """The layouts last, because balancing undoes a split only after ten minutes of writes across it."""
     PLAIN.send("POST", "keyspaces", {"name": KEYSPACE, "ifNotExists": True})
-    PLAIN.kvctl("--keyspace", KEYSPACE, "range", "split", SPLIT_KEY)
+    PLAIN.split(KEYSPACE, SPLIT_KEY)
 
     for table in sorted({layout.table for layout in LAYOUTS}):
         _build_index(table)
