@@ -62,7 +62,12 @@ internal sealed class HealthyGroups(StackWorld world) : Workload(world)
             {
                 var options = new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver };
                 await caller.Client.WatchAsync(new KvRange(key, $"{key}\0"), options).FirstAsync();
-            });
+            }, IsStoppedByFrozenNodes);
+
+    /// <summary>A new watch gives each node 5 s, so two frozen nodes can use up the client's timeout.</summary>
+    private bool IsStoppedByFrozenNodes(KvException error) => error is KvUnavailableException
+        && error.Message.Contains("received no update", StringComparison.Ordinal)
+        && Site.Cluster.Up.Count(node => node.IsFrozen) > 1;
 
     private async Task TransactAsync(Caller caller, string key)
     {
