@@ -21,7 +21,7 @@ internal static class StackCommand
         ProcedureOption = Command.Line.Choice<string?>("--procedure", null, [.. ProcedureList.Names],
             "Skips the seeds of other procedures"),
         LastingOption = Command.Line.Choice<string?>("--lasting", null,
-            [.. FaultList.Nameable.Select(f => f.Name), QuorumLoss.FaultName],
+            [.. FaultList.Nameable.Select(f => f.Name), QuorumLoss.FaultName, LockLeaderIsolation.FaultName],
             "Replaces the lasting fault that the seed would choose"),
         WorkloadOption = Command.Line.Text("--workload", "Skips the seeds without this workload, such as Indexes");
 

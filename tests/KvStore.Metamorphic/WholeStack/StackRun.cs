@@ -32,7 +32,8 @@ internal sealed class StackRun
         })
         {
             // The period has no common factor with those of the procedures and the recipes.
-            LastingFault = lastingFault ?? (seed % 9 is 2 or 7 ? QuorumLoss.FaultName : null),
+            LastingFault = lastingFault ?? (seed % 9 is 2 or 7 ? QuorumLoss.FaultName
+                : seed % 15 == 1 ? LockLeaderIsolation.FaultName : null),
         };
         _procedure = create(world);
         List<Workload> all =

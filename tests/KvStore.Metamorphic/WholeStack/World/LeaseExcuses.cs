@@ -18,7 +18,8 @@ internal sealed class LeaseExcuses(StackWorld world, Site site)
     private const int PromisedAttempts = 3;
 
     /// <summary>The faults that only take replicas away. Any other fault can delay a renewal without a bound.</summary>
-    private static readonly string[] NodeLosses = ["kill", "pause", "isolate", "partition", QuorumLoss.FaultName];
+    private static readonly string[] NodeLosses =
+        ["kill", "pause", "isolate", "partition", QuorumLoss.FaultName, LockLeaderIsolation.FaultName];
 
     private static readonly TimeSpan AttemptTimeout = new KvClientOptions().AttemptTimeout;
 

@@ -176,7 +176,8 @@ internal sealed class Site
 
     private async Task HoldAsync(string name, double seconds)
     {
-        var fault = FaultList.Nameable.Append(new QuorumLoss(this)).First(kind => kind.Name == name);
+        var fault = FaultList.Nameable.Append(new QuorumLoss(this)).Append(new LockLeaderIsolation(this))
+            .First(kind => kind.Name == name);
         if (fault is QuorumLoss) seconds = Math.Max(seconds, QuorumLoss.SecondsMin);
         var end = fault.Begin(new FaultScene(Core, _random, TimeSpan.FromSeconds(seconds)));
         _world.Log(() => $"lasting fault at site {_number}: {name}; down: {Core.DescribeDown()}");
