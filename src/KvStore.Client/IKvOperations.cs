@@ -26,7 +26,12 @@ public interface IKvOperations
 
     /// <inheritdoc cref="KvKeyspace.LoadAsync"/>
     Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
-        Internal.BulkLoader.PutEachAsync(this, entries, cancellationToken);
+        Internal.BulkLoader.PutEachAsync(this, entries, fence: null, cancellationToken);
+
+    /// <inheritdoc cref="KvKeyspace.LoadFencedAsync"/>
+    Task LoadFencedAsync(IReadOnlyList<KvLoadEntry> entries, KvFence fence,
+        CancellationToken cancellationToken = default) =>
+        Internal.BulkLoader.PutEachAsync(this, entries, fence, cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.DeleteAsync"/>
     ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,

@@ -90,7 +90,17 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvInvalidArgumentException">An entry is invalid or out of order.</exception>
     public Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
-        BulkLoader.RunAsync(WithoutPrefix(), _prefix, entries, cancellationToken);
+        BulkLoader.RunAsync(WithoutPrefix(), _prefix, entries, fence: null, cancellationToken);
+
+    /// <summary>Stores many keys like <see cref="LoadAsync"/>, but only while a fencing token holds its lock.</summary>
+    /// <param name="entries">The entries in ascending key order, without duplicates.</param>
+    /// <param name="fence">The lock and the token that each write carries.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">An entry is invalid or out of order.</exception>
+    /// <exception cref="KvFencedException">The lock is lost. Some entries may have been stored before.</exception>
+    public Task LoadFencedAsync(IReadOnlyList<KvLoadEntry> entries, KvFence fence,
+        CancellationToken cancellationToken = default) =>
+        BulkLoader.RunAsync(WithoutPrefix(), _prefix, entries, fence, cancellationToken);
 
     /// <summary>Deletes a key if it exists.</summary>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
@@ -342,10 +352,11 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>Sends one load command, and returns how many of its leading puts were applied.</summary>
-    internal ValueTask<int> SendLoadAsync(KvBytes firstKey, ReadOnlyMemory<byte> request,
+    internal ValueTask<int> SendLoadAsync(KvBytes firstKey, ReadOnlyMemory<byte> request, KvFence? fence,
         CancellationToken cancellationToken)
     {
-        var operation = Begin(OperationKind.Load, firstKey, timeout: null, cancellationToken);
+        var options = fence is null ? null : new KvWriteOptions { Fence = fence };
+        var operation = BeginWrite(OperationKind.Load, firstKey, options, cancellationToken);
         operation.Value = request;
         return new ValueTask<int>(operation, Submit(operation, cancellationToken));
     }

@@ -11,7 +11,8 @@ public readonly record struct KvLoadEntry(KvBytes Key, KvBytes Value)
     /// <summary>The time after which the key is deleted, or null if it does not expire.</summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    internal async Task PutAsync(IKvOperations keys, CancellationToken cancellationToken) =>
-        await keys.PutAsync(Key, Value, new KvWriteOptions { Version = Version, TimeToLive = TimeToLive },
-            cancellationToken).ConfigureAwait(false);
+    internal async Task PutAsync(IKvOperations keys, KvFence? fence, CancellationToken cancellationToken) =>
+        await keys.PutAsync(Key, Value,
+            new KvWriteOptions { Version = Version, TimeToLive = TimeToLive, Fence = fence }, cancellationToken)
+            .ConfigureAwait(false);
 }

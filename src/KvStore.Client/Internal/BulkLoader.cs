@@ -23,9 +23,10 @@ internal static class BulkLoader
     /// <param name="keyspace">The keyspace without its prefix.</param>
     /// <param name="prefix">The prefix that each key gets.</param>
     /// <param name="entries">The caller's entries.</param>
+    /// <param name="fence">The fence of each write, or null.</param>
     /// <param name="cancellationToken">Cancels the load.</param>
     public static async Task RunAsync(KvKeyspace keyspace, KeyPrefix prefix, IReadOnlyList<KvLoadEntry> entries,
-        CancellationToken cancellationToken)
+        KvFence? fence, CancellationToken cancellationToken)
     {
         var stored = Checked(keyspace, prefix, entries);
         var window = new SlidingWindow(HasRoom);
@@ -33,8 +34,8 @@ internal static class BulkLoader
         {
             await window.WaitForRoomAsync().ConfigureAwait(false);
             var (end, bytes) = Cut(keyspace, stored, start);
-            window.Add(end == start + 1 ? stored[start].PutAsync(keyspace, cancellationToken)
-                : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, cancellationToken), bytes);
+            window.Add(end == start + 1 ? stored[start].PutAsync(keyspace, fence, cancellationToken)
+                : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, fence, cancellationToken), bytes);
             start = end;
         }
         await window.DrainAsync().ConfigureAwait(false);
@@ -43,7 +44,7 @@ internal static class BulkLoader
     /// <summary>
     /// Loads the entries with individual puts, for implementations of the interface that have no bulk load.
     /// </summary>
-    public static async Task PutEachAsync(IKvOperations keys, IReadOnlyList<KvLoadEntry> entries,
+    public static async Task PutEachAsync(IKvOperations keys, IReadOnlyList<KvLoadEntry> entries, KvFence? fence,
         CancellationToken cancellationToken)
     {
         RequireAscending(entries);
@@ -51,7 +52,7 @@ internal static class BulkLoader
         foreach (var entry in entries)
         {
             await window.WaitForRoomAsync().ConfigureAwait(false);
-            window.Add(entry.PutAsync(keys, cancellationToken), (long)entry.Key.Length + entry.Value.Length);
+            window.Add(entry.PutAsync(keys, fence, cancellationToken), (long)entry.Key.Length + entry.Value.Length);
         }
         await window.DrainAsync().ConfigureAwait(false);
     }
@@ -117,13 +118,13 @@ internal static class BulkLoader
     /// through a command if the range has been split or one of the puts fails.
     /// </summary>
     private static async Task LoadAsync(KvKeyspace keyspace, ReadOnlyMemory<KvLoadEntry> entries, int bytes,
-        CancellationToken cancellationToken)
+        KvFence? fence, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> request = Serialize(entries.Span, bytes);
         while (true)
         {
-            var applied =
-                await keyspace.SendLoadAsync(entries.Span[0].Key, request, cancellationToken).ConfigureAwait(false);
+            var applied = await keyspace.SendLoadAsync(entries.Span[0].Key, request, fence, cancellationToken)
+                .ConfigureAwait(false);
             if (applied == entries.Length) return;
             for (var i = 0; i < applied; i++) request = request[SizeOf(entries.Span[i])..];
             entries = entries[applied..];

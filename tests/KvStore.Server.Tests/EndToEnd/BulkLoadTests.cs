@@ -27,6 +27,24 @@ public sealed class BulkLoadTests : IAsyncLifetime
         Assert.Equal(Keys, await client.ScanAsync(KvRange.Prefix("second/")).CountAsync());
     }
 
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
+    [InlineData(KvTransport.Bulk)]
+    public async Task A_fenced_load_stores_keys_only_while_its_token_holds_the_lock(KvTransport transport)
+    {
+        await using var client = await _node.ConnectAsync(transport: transport);
+        var held = await client.Locks.AcquireAsync("import");
+        await client.LoadFencedAsync([new("a/1", "held"), new("a/2", "held")], held.Fence);
+        await held.ReleaseAsync();
+        await using var next = await client.Locks.AcquireAsync("import");
+
+        await Assert.ThrowsAsync<KvFencedException>(
+            () => client.LoadFencedAsync([new("a/1", "late"), new("a/2", "late")], held.Fence));
+
+        Assert.Equal(("held", "held"), (await client.GetStringAsync("a/1"), await client.GetStringAsync("a/2")));
+    }
+
     [Fact]
     public async Task The_rate_limit_covers_loads_through_a_load_balancer_migrations_and_backups()
     {

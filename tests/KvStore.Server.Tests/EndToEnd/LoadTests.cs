@@ -56,7 +56,8 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     {
         await using var client = await node.ConnectAsync();
         await Client.Internal.BulkLoader.PutEachAsync(client,
-            [.. Enumerable.Range(0, 1500).Select(i => new KvLoadEntry($"each/{i:D4}", "1") { Version = 3 })], default);
+            [.. Enumerable.Range(0, 1500).Select(i => new KvLoadEntry($"each/{i:D4}", "1") { Version = 3 })],
+            fence: null, default);
         Assert.Equal(1500, await client.ScanAsync(KvRange.Prefix("each/")).CountAsync(entry => entry.Version == 3));
     }
 

@@ -237,7 +237,8 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     private static LoadRequest Load(Operation o)
     {
         var request = LoadRequest.Parser.ParseFrom(o.Value.Span);
-        (request.Keyspace, request.Route, request.WriteId) = (o.Keyspace, RouteOf(o.Route!), IdOf(o));
+        (request.Keyspace, request.Route, request.WriteId, request.Fence) = (o.Keyspace, RouteOf(o.Route!), IdOf(o),
+            FenceOf(o));
         return request;
     }
 
