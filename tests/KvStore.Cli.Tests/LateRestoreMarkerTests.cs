@@ -1,4 +1,3 @@
-using System.Reflection;
 using KvStore.Backup;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
@@ -87,29 +86,6 @@ public sealed class LateRestoreMarkerTests : IAsyncLifetime
         await marker.EndAsync(default);
     }
 
-    private IBackupCluster Interrupted(string method, Func<Task> interruption)
-    {
-        var cluster = DispatchProxy.Create<IBackupCluster, InterruptedCluster>();
-        ((InterruptedCluster)cluster).Plan = (_real, method, interruption);
-        return cluster;
-    }
-
-    /// <summary>Forwards all calls, and runs an interruption before the first call of one method.</summary>
-    public class InterruptedCluster : DispatchProxy
-    {
-        private bool _isInterrupted;
-
-        public (object Target, string Method, Func<Task> Interruption) Plan { get; set; }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
-        {
-            if (targetMethod!.Name == Plan.Method && !_isInterrupted)
-            {
-                _isInterrupted = true;
-                Task.Run(Plan.Interruption).GetAwaiter().GetResult();
-            }
-
-            return targetMethod.Invoke(Plan.Target, args);
-        }
-    }
+    private IBackupCluster Interrupted(string method, Func<Task> interruption) =>
+        InterruptedCluster.Of(_real, method, interruption);
 }

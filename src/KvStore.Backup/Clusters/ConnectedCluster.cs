@@ -2,6 +2,7 @@ using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Leases;
+using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
 using KvStore.Client.Users;
 
@@ -87,9 +88,10 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).PutAsync(key, value, options, cancellationToken).ConfigureAwait(false);
 
-    public async Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value,
+    public async Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
         CancellationToken cancellationToken) => (await _client.Keyspace(keyspace)
-        .CompareAndSwapAsync(key, KvExpectation.Absent, value, null, cancellationToken).ConfigureAwait(false)).Swapped;
+        .CompareAndSwapAsync(key, KvExpectation.Absent, value, new KvWriteOptions { Fence = fence }, cancellationToken)
+        .ConfigureAwait(false)).Swapped;
 
     public async Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         (await _client.Keyspace(keyspace).Transaction().Then(KvOperation.Get(key))
@@ -105,12 +107,13 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         .CompareAndSwapAsync(key, expected, value, options, cancellationToken).ConfigureAwait(false);
 
     public async Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
-        CancellationToken cancellationToken)
+        KvFence? fence, CancellationToken cancellationToken)
     {
         var transaction = _client.Keyspace(keyspace).Transaction()
             .When(entries.Select(entry => KvCompare.Missing(entry.Key))).Then(entries.Select(PutOf));
         if (entries.Count > 1) transaction = transaction.AcrossRanges();
-        return (await transaction.CommitAsync(null, cancellationToken).ConfigureAwait(false)).Succeeded;
+        return (await transaction.CommitAsync(new KvWriteOptions { Fence = fence }, cancellationToken)
+            .ConfigureAwait(false)).Succeeded;
 
         KvOperation PutOf(KvLoadEntry entry)
         {
@@ -125,12 +128,20 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         .Then(KvOperation.SetTimeToLive(key, null)).CommitAsync(null, cancellationToken).ConfigureAwait(false))
         .Succeeded;
 
-    public async Task RaiseAsync(string keyspace, KvBytes key, long minimum, CancellationToken cancellationToken) =>
-        await _client.Keyspace(keyspace).UpdateAsync(key, KvUpdate.KeepMaximum(minimum), null, cancellationToken)
-            .ConfigureAwait(false);
+    public async Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence,
+        CancellationToken cancellationToken) => await _client.Keyspace(keyspace)
+        .UpdateAsync(key, KvUpdate.KeepMaximum(minimum), new KvWriteOptions { Fence = fence }, cancellationToken)
+        .ConfigureAwait(false);
 
-    public Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken) =>
-        _client.Keyspace(keyspace).LoadAsync(entries, cancellationToken);
+    public Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvFence? fence,
+        CancellationToken cancellationToken) => fence is { } given
+        ? _client.Keyspace(keyspace).LoadFencedAsync(entries, given, cancellationToken)
+        : _client.Keyspace(keyspace).LoadAsync(entries, cancellationToken);
+
+    public Task<KvLock> TakeOverLockAsync(string name, CancellationToken cancellationToken) =>
+        LockTakeover.RunAsync(_client, name, cancellationToken);
+
+    public Task ReleaseLockAsync(KvLock held) => held.DisposeAsync().AsTask();
 
     public async Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).DeleteAsync(key, cancellationToken).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
+using KvStore.Client.Locks;
 using KvStore.Client.Users;
 
 namespace KvStore.Backup.Clusters;
@@ -58,7 +59,8 @@ internal interface IBackupCluster
         CancellationToken cancellationToken);
 
     /// <summary>Puts a key, or returns false if it exists.</summary>
-    Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, CancellationToken cancellationToken);
+    Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
+        CancellationToken cancellationToken);
 
     /// <summary>Returns the current revision of the range that contains a key.</summary>
     Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
@@ -80,8 +82,9 @@ internal interface IBackupCluster
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="entries">The keys.</param>
     /// <param name="lease">The lease of all keys, which replaces their TTLs, or none.</param>
+    /// <param name="fence">The fence of the write, or null.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
+    Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease, KvFence? fence,
         CancellationToken cancellationToken);
 
     /// <summary>Adds one to a key's version, or returns false if the key has another value or version.</summary>
@@ -89,10 +92,17 @@ internal interface IBackupCluster
         CancellationToken cancellationToken);
 
     /// <summary>Raises a counter to a minimum.</summary>
-    Task RaiseAsync(string keyspace, KvBytes key, long minimum, CancellationToken cancellationToken);
+    Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.LoadAsync"/>
-    Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken);
+    Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvFence? fence,
+        CancellationToken cancellationToken);
+
+    /// <summary>Acquires a lock, and first revokes the leases of its holder and its waiters.</summary>
+    Task<KvLock> TakeOverLockAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>Releases a lock, or leaves it to expire if the cluster is unreachable.</summary>
+    Task ReleaseLockAsync(KvLock held);
 
     Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
 }

@@ -18,10 +18,11 @@ namespace KvStore.Backup.Restores;
 /// <param name="cluster">The target cluster.</param>
 /// <param name="target">The restored keys. Clients must stay away from the restore of a whole cluster.</param>
 /// <param name="marker">Tells what the cluster version permits.</param>
+/// <param name="restoreLock">Provides the fence of all writes.</param>
 /// <param name="leases">The lease in the target cluster that replaces each lease of the source cluster.</param>
 /// <param name="notices">Receives a warning for each conflict.</param>
 internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, RestoreMarker marker,
-    IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
+    RestoreLock restoreLock, IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
 {
     /// <summary>A larger entry gets a transaction of its own, so that no request exceeds its limit.</summary>
     private const int SharedEntryBytesMax = 256 << 10;
@@ -84,7 +85,8 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
         try
         {
             return await cluster.TryCreateAllAsync(first.Keyspace, [.. entries.Select(ToLoad)],
-                first.Lease is null ? default : leases[first.Lease], cancellationToken).ConfigureAwait(false);
+                first.Lease is null ? default : leases[first.Lease], restoreLock.Fence, cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (KvException e) when (entries.Count > 1 && !e.OutcomeUnknown
             && (IsRefusedByIndex(e) || e is KvInvalidArgumentException or KvPreconditionFailedException))
@@ -123,8 +125,8 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
     /// <returns>False if an index has refused one of several entries. The others may have been written.</returns>
     private async Task<bool> TryLoadAsync(IReadOnlyList<BackupEntry> batch, CancellationToken cancellationToken)
     {
-        var loads = batch.Where(entry => entry.Lease is null).GroupBy(entry => entry.Keyspace)
-            .Select(entries => cluster.LoadAsync(entries.Key, [.. entries.Select(ToLoad)], cancellationToken));
+        var loads = batch.Where(entry => entry.Lease is null).GroupBy(entry => entry.Keyspace).Select(entries =>
+            cluster.LoadAsync(entries.Key, [.. entries.Select(ToLoad)], restoreLock.Fence, cancellationToken));
         var puts = batch.Where(entry => entry.Lease is not null).Select(entry => PutAsync(entry, cancellationToken));
         try
         {
@@ -185,7 +187,10 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
     {
         try
         {
-            var options = new KvWriteOptions { Version = VersionOf(entry), Lease = leases[entry.Lease!] };
+            var options = new KvWriteOptions
+            {
+                Version = VersionOf(entry), Lease = leases[entry.Lease!], Fence = restoreLock.Fence,
+            };
             await cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value, options, cancellationToken)
                 .ConfigureAwait(false);
         }

@@ -18,8 +18,10 @@ namespace KvStore.Backup.Restores;
 /// </remarks>
 /// <param name="cluster">The target cluster.</param>
 /// <param name="marker">Tells whether the restore is resumed, and what the cluster version permits.</param>
+/// <param name="restoreLock">Provides the fence of the writes that create or raise keys.</param>
 /// <param name="notices">Receives a warning for each job that gets another id.</param>
-internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarker marker, Notices notices)
+internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarker marker, RestoreLock restoreLock,
+    Notices notices)
 {
     private const string IdSuffix = "-restored";
 
@@ -69,7 +71,8 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
         if (!long.TryParse(counter.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var saved))
             return false;
         if (!await TryCreateAsync(counter with { Version = 1 }, cancellationToken).ConfigureAwait(false))
-            await cluster.RaiseAsync(counter.Keyspace, counter.Key, saved, cancellationToken).ConfigureAwait(false);
+            await cluster.RaiseAsync(counter.Keyspace, counter.Key, saved, restoreLock.Fence, cancellationToken)
+                .ConfigureAwait(false);
         return true;
     }
 
@@ -88,8 +91,9 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
     {
         var version = 1UL;
         var creation = marker.HasConditionalVersions
-            ? cluster.TryCreateAllAsync(entry.Keyspace, [EntryWriter.ToLoad(entry)], lease: default, cancellationToken)
-            : cluster.TryCreateAsync(entry.Keyspace, entry.Key, entry.Value, cancellationToken);
+            ? cluster.TryCreateAllAsync(entry.Keyspace, [EntryWriter.ToLoad(entry)], lease: default,
+                restoreLock.Fence, cancellationToken)
+            : cluster.TryCreateAsync(entry.Keyspace, entry.Key, entry.Value, restoreLock.Fence, cancellationToken);
         if (!await creation.ConfigureAwait(false))
         {
             var current = marker.IsResumed

@@ -83,6 +83,16 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             : await ResumeAsync(source, map, identity, started, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Stops a run that has paused after its beginning until another run has finished the restore.</summary>
+    /// <exception cref="KvBackupException">The marker is gone, and the target has keys.</exception>
+    public async Task RequireUnfinishedAsync(CancellationToken cancellationToken)
+    {
+        if (await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) is not null) return;
+
+        var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
+        await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>
     /// Records that only the users remain. The marker may outlive their import, and a repeated restore must then not
     /// write the keys again, because clients may have changed them. The write is conditional, so that a killed run's
@@ -138,7 +148,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 
             var creation = checkedAt is { } revision
                 ? cluster.TryCreateSinceAsync(Keyspace, _key, _stored, revision, cancellationToken)
-                : cluster.TryCreateAsync(Keyspace, _key, _stored, cancellationToken);
+                : cluster.TryCreateAsync(Keyspace, _key, _stored, fence: null, cancellationToken);
             if (await creation.ConfigureAwait(false)) return null;
         }
     }

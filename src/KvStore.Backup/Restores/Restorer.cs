@@ -28,6 +28,7 @@ internal sealed class Restorer
     private readonly TimeProvider _time;
     private readonly Notices _notices;
     private readonly RestoreMarker _marker;
+    private readonly RestoreLock _lock;
     private readonly EntryBatcher _batcher;
     private readonly EntryWriter _writer;
     private readonly QueueRestorer _queues;
@@ -59,9 +60,10 @@ internal sealed class Restorer
     {
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
         _marker = new RestoreMarker(cluster, target, notices) { Started = time.GetUtcNow() };
+        _lock = new RestoreLock(cluster, target, notices);
         _batcher = new EntryBatcher(WriteBatchAsync, time);
-        _writer = new EntryWriter(cluster, target, _marker, _granted, notices);
-        _queues = new QueueRestorer(cluster, _marker, notices);
+        _writer = new EntryWriter(cluster, target, _marker, _lock, _granted, notices);
+        _queues = new QueueRestorer(cluster, _marker, _lock, notices);
     }
 
     /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
@@ -100,6 +102,7 @@ internal sealed class Restorer
             // Wait for the batches in flight and ignore their errors, so that only the first failure is reported.
             await _batcher.DrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
+            await _lock.ReleaseAsync().ConfigureAwait(false);
             throw;
         }
         if (_target.SkipsExpired) _notices.Inform($"expired keys left out: {ExpiredKeys}");
@@ -122,7 +125,12 @@ internal sealed class Restorer
         _batcher.Written = _decided.Count - ExpiredKeys;
         // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
         await BuildIndexesAsync(PrecedesRecords).ConfigureAwait(false);
+
+        await _lock.TakeOverAsync(cancellationToken).ConfigureAwait(false);
+        await _marker.RequireUnfinishedAsync(cancellationToken).ConfigureAwait(false);
         await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
+        await _lock.ReleaseAsync().ConfigureAwait(false);
+
         await BuildIndexesAsync(index => !PrecedesRecords(index)).ConfigureAwait(false);
         if (keyspaces is not null)
             await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
@@ -252,8 +260,9 @@ internal sealed class Restorer
         }
     }
 
-    private static KvBackupException Failed(string path, KvException cause) =>
-        new(KvBackupError.Failed, $"{path}: {cause.Message}", cause);
+    private static KvBackupException Failed(string path, KvException cause) => new(KvBackupError.Failed,
+        cause is KvFencedException ? $"the restore has lost its lock, usually to another run of it: {cause.Message}"
+            : $"{path}: {cause.Message}", cause);
 
     /// <summary>
     /// Grants the replacement for a saved lease. A lease of an etcd keyspace becomes an ordinary lease if the target

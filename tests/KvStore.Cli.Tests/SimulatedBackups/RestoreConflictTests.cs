@@ -52,7 +52,7 @@ public sealed class RestoreConflictTests : IDisposable
     {
         // Only the loads of an old cluster can be interrupted within a batch.
         _cluster.ClusterVersion = 8;
-        _scene.Life.FailAfter(2, new IOException("killed"));
+        _scene.Life.FailAfter(3, new IOException("killed"));
         Assert.Throws<IOException>(Restore);
         _scene.Life.Revive();
         Assert.Equal(3, Entries.Count);
@@ -60,7 +60,7 @@ public sealed class RestoreConflictTests : IDisposable
         Put("users/05", "created before its restore");
         Put("users/new", "8@x");
         if (!isOldCluster) _cluster.ClusterVersion = null;
-        _scene.Life.FailAfter(2, new IOException("killed"));
+        _scene.Life.FailAfter(3, new IOException("killed"));
         Assert.Throws<IOException>(Restore);
         _scene.Life.Revive();
         _scene.Told.Clear();

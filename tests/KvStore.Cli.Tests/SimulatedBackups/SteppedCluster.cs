@@ -3,6 +3,7 @@ using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Leases;
+using KvStore.Client.Locks;
 using KvStore.Metamorphic.Stack;
 using KvStore.Simulation.World;
 
@@ -136,13 +137,14 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     public Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken token) => Step(() => _real.PutAsync(keyspace, key, value, options, token));
 
-    public Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, CancellationToken token)
+    public Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
+        CancellationToken token)
     {
         var isMarker = keyspace == "system";
-        if (isMarker) return Step(() => _real.TryCreateAsync(keyspace, key, value, token));
+        if (isMarker) return Step(() => _real.TryCreateAsync(keyspace, key, value, fence, token));
 
         BeforeLoading?.Invoke();
-        return Observe(Step(() => _real.TryCreateAsync(keyspace, key, value, token)));
+        return Observe(Step(() => _real.TryCreateAsync(keyspace, key, value, fence, token)));
     }
 
     public Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken token) =>
@@ -155,10 +157,10 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
         CancellationToken token) => Step(() => _real.ReplaceAsync(keyspace, key, expected, value, options, token));
 
     public Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
-        CancellationToken token)
+        KvFence? fence, CancellationToken token)
     {
         BeforeLoading?.Invoke();
-        return Observe(Step(() => _real.TryCreateAllAsync(keyspace, entries, lease, token)));
+        return Observe(Step(() => _real.TryCreateAllAsync(keyspace, entries, lease, fence, token)));
     }
 
     public Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
@@ -168,15 +170,21 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
         return Step(() => _real.TryRaiseVersionAsync(keyspace, key, value, version, token));
     }
 
-    public Task RaiseAsync(string keyspace, KvBytes key, long minimum, CancellationToken token) =>
-        Step(() => _real.RaiseAsync(keyspace, key, minimum, token));
+    public Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence, CancellationToken token) =>
+        Step(() => _real.RaiseAsync(keyspace, key, minimum, fence, token));
 
     /// <summary>Loads three entries per step, so that a fault can interrupt the load partway.</summary>
-    public async Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, CancellationToken token)
+    public async Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvFence? fence,
+        CancellationToken token)
     {
         BeforeLoading?.Invoke();
-        foreach (var chunk in entries.Chunk(3)) await Step(() => _real.LoadAsync(keyspace, chunk, token));
+        foreach (var chunk in entries.Chunk(3)) await Step(() => _real.LoadAsync(keyspace, chunk, fence, token));
     }
+
+    public Task<KvLock> TakeOverLockAsync(string name, CancellationToken token) =>
+        Step(() => _real.TakeOverLockAsync(name, token));
+
+    public Task ReleaseLockAsync(KvLock held) => Step(() => _real.ReleaseLockAsync(held));
 
     public Task DeleteAsync(string keyspace, KvBytes key, CancellationToken token) =>
         Step(() => _real.DeleteAsync(keyspace, key, token));
