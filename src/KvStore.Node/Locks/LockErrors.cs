@@ -17,6 +17,21 @@ internal static class LockErrors
         var error => error,
     };
 
+    /// <summary>
+    /// Returns the error of a command without a client session, or null. Its refusal proves nothing about an attempt
+    /// whose answer was lost, because the lock may have been released between the two.
+    /// </summary>
+    public static NodeError? OfChange(in CommandResult result, string name) => Of(result, name) switch
+    {
+        { } error when result.HasUnansweredAttempt => error with
+        {
+            OutcomeUnknown = true,
+            Message = error.Message.Replace("nothing changed", "an earlier attempt may have been applied",
+                StringComparison.Ordinal),
+        },
+        var error => error,
+    };
+
     /// <summary>Returns null if the status is Ok.</summary>
     public static NodeError? Of(in CommandResult result, string name) => result.Status switch
     {

@@ -184,7 +184,7 @@ public sealed class LockOperations
         if (Validate(name, out var home) is { } error) completed(default, error);
         else
             _calls.For(home).CallForClient(home, command, deadline, retry,
-                (_, result, failure) => completed(result, failure ?? LockErrors.Of(result, name)));
+                (_, result, failure) => completed(result, failure ?? LockErrors.OfChange(result, name)));
     }
 
     private NodeError? Validate(LockAcquisition acquisition, out GroupId home)

@@ -139,6 +139,33 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
+    public void The_refusal_of_a_repeated_proclamation_does_not_deny_the_value_that_observers_have_seen()
+    {
+        var token = Acquire(Grant());
+        var leader = _cluster.WaitForLeaderOf(Home);
+        var caller = _cluster.Up.First(node => node != leader);
+        var lostReplies = 0;
+        _cluster.Network.Filter = (_, to, frame) =>
+        {
+            var replies = to == caller.Id ? frame.Replies.Count : 0;
+            lostReplies += replies;
+            return replies == 0;
+        };
+
+        var proclamation = Answer<bool>(done => caller.Node.Locks
+            .Proclaim(Lock, token, 1, "x"u8.ToArray(), _cluster.SoonEnough, error => done(true, error)));
+        _cluster.RunUntil(() => lostReplies > 0, TimeSpan.FromSeconds(1));
+        Assert.Equal("x"u8.ToArray(), Describe().Holder!.Value.ToArray());
+
+        _cluster.Run(Answer<bool>(done => leader.Node.Locks.Release(Lock, token, _cluster.SoonEnough, done)));
+        _cluster.Network.Filter = null;
+
+        var error = Assert.Throws<NodeException>(() => _cluster.Run(proclamation)).Error;
+        Assert.Equal((NodeErrorCode.Fenced, true), (error.Code, error.OutcomeUnknown));
+        Assert.DoesNotContain("nothing changed", error.Message);
+    }
+
+    [Fact]
     public void A_lease_of_another_group_is_refused()
     {
         var lease = Grant(TimeToLive, _cluster.RangeOf(Far).Group);
