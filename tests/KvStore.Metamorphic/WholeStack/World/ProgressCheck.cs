@@ -119,15 +119,18 @@ internal sealed class ProgressCheck(StackWorld world, Site site)
     {
         if (site.Core.NewestMap() is not { } map) return null;
 
-        var running = site.Cluster.Nodes
-            .Where(node => node.MayRun && !node.Node.Membership.AwaitsAdmission && node.Node.Map is not null).ToList();
+        var members = site.Cluster.Nodes.Where(node => !IsRemoved(node)).ToList();
+        var running = members.FindAll(node =>
+            node.MayRun && !node.Node.Membership.AwaitsAdmission && node.Node.Map is not null);
         var isUncut = running.TrueForAll(node => running.TrueForAll(other => CanReplicate(node, other)));
         var reachable = _reachable = isUncut ? running : running.FindAll(IsInMajority);
 
         return [.. map.Groups.Where(IsDown).Select(group => group.Id)];
 
-        bool IsInMajority(VirtualNode node) =>
-            2 * running.Count(other => CanReplicate(node, other)) > site.Cluster.Nodes.Count;
+        // A removed node runs until its operator switches it off, but no member uses it as a relay.
+        bool IsRemoved(VirtualNode node) => node == site.Core.Machines.Leaving && map.Find(node.Id) is null;
+
+        bool IsInMajority(VirtualNode node) => 2 * running.Count(other => CanReplicate(node, other)) > members.Count;
 
         // Only a third node can route around a link that drops large frames.
         bool CanReplicate(VirtualNode one, VirtualNode other) => site.AreConnected(one, other)
