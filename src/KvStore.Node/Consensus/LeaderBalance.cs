@@ -83,7 +83,7 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
         {
             var canLead = raft.Configuration.IsVoter(voter.Id)
                 && followers.HasRespondedWithin(voter.Id, now, services.Options.ElectionTimeoutMin)
-                && !followers.DeclinesLeadership(voter.Id);
+                && !followers.DeclinesLeadership(voter.Id) && !services.Health.HasStalledDisk(voter.Node);
             if (!canLead || map.Find(voter.Node) is not { State: NodeState.Active } node) continue;
 
             var isInWorseRegion = group.Placement.RankOf(node.Region) > group.Placement.RankOf(self.Region);

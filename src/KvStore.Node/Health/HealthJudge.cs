@@ -11,7 +11,8 @@ internal static class HealthJudge
         SchedulingDelayMin = TimeSpan.FromMilliseconds(20),
         RoundTripMin = TimeSpan.FromMilliseconds(100);
 
-    private const int Ratio = 4;
+    /// <summary>How many times slower than its peers a sick node is.</summary>
+    public const int Ratio = 4;
 
     /// <summary>
     /// A process that is stopped for this fraction of the time is starved even below <see cref="SchedulingDelayMin"/>,

@@ -19,7 +19,7 @@ internal sealed class HealthMonitor(NodeId self, NodeHealth health, WalWriter wa
 
     /// <summary>The interval of reports during a long sync, so that a leader learns of it before it steps down.
     /// </summary>
-    private static readonly TimeSpan UrgentInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan UrgentInterval = NodeHealth.LongSync;
 
     /// <summary>A write may wait for the running sync and for a seal record before its own sync begins.</summary>
     private const int SyncsPerWrite = 3;

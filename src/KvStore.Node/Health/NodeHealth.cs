@@ -10,6 +10,9 @@ namespace KvStore.Node.Health;
 /// </summary>
 internal sealed class NodeHealth(NodeId self, PeerReports peers, Func<ClusterMap?> map, ITimeSource time)
 {
+    /// <summary>A node reports a sync to its peers as soon as it has lasted this long.</summary>
+    public static readonly TimeSpan LongSync = TimeSpan.FromMilliseconds(250);
+
     private volatile HealthStatus _status = new(Ailment.None, default);
     private volatile bool _isEvicted;
     private long _stallAllowance, _evictions;
@@ -48,6 +51,16 @@ internal sealed class NodeHealth(NodeId self, PeerReports peers, Func<ClusterMap
     /// <summary>Returns a node's verdict on itself, or none if it has not reported one recently.</summary>
     public Ailment AilmentOf(NodeId node) =>
         node == self ? _status.Ailment : (Ailment)(peers.Of(node, time.Now)?.Ailment ?? 0);
+
+    /// <summary>
+    /// Whether a peer's current sync is long, and much longer than this node's usual one. A stalled disk costs the peer
+    /// its leaderships some seconds before the peer declines new ones.
+    /// </summary>
+    public bool HasStalledDisk(NodeId peer)
+    {
+        var sync = TimeSpan.FromMicroseconds(peers.Of(peer, time.Now)?.CurrentSyncUs ?? 0);
+        return sync >= LongSync && sync > HealthJudge.Ratio * _status.Measures.Sync.GetValueOrDefault();
+    }
 
     /// <summary>Returns why an operator's transfer of a leadership to the node would be undone, or null.</summary>
     public string? TransferRefusal(NodeId target) =>

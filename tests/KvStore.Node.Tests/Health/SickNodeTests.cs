@@ -54,6 +54,25 @@ public sealed class SickNodeTests : IDisposable
         _cluster.WaitUntilReady();
     }
 
+    [Theory, InlineData(800), InlineData(1100), InlineData(1500), InlineData(2000)]
+    public void Balancing_gives_no_group_to_a_node_whose_disk_has_just_cost_it_a_leadership(int syncMilliseconds)
+    {
+        // Only a leader that has led for a while is balanced.
+        Work(20);
+        using var moves = new LeaderMoves(_cluster);
+        var unaffected = _cluster.Map.Groups.Where(group => _cluster.LeaderOf(group.Id) != _victim).ToList();
+        var terms = TermsOfUnaffected();
+
+        SlowDisk.Slow(_victim, syncMilliseconds);
+        Work(20);
+
+        Assert.Equal(terms, TermsOfUnaffected());
+        Assert.True(moves.Most == 1, $"{moves}");
+
+        List<Term> TermsOfUnaffected() =>
+            [.. unaffected.Select(group => _cluster.WaitForLeaderOf(group.Id).Node.TermOf(group.Id))];
+    }
+
     [Theory, InlineData("200 ms"), InlineData("starve")]
     public void A_sick_node_is_relieved_beside_nodes_that_report_nothing(string fault)
     {
