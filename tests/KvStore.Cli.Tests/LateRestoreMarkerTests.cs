@@ -72,7 +72,7 @@ public sealed class LateRestoreMarkerTests : IAsyncLifetime
         await delayed.BeginAsync(_source, default);
         await RestoreAsync();
 
-        await delayed.EndKeysAsync(written: 0, expired: 0, default);
+        await delayed.EndKeysAsync(written: 0, expired: 0, fence: null, default);
 
         Assert.Null(await _real.GetAsync("system", "restore", default));
     }
@@ -83,7 +83,7 @@ public sealed class LateRestoreMarkerTests : IAsyncLifetime
     {
         var marker = Marker(_real);
         await marker.BeginAsync(_source, default);
-        await marker.EndAsync(default);
+        await marker.EndAsync(fence: null, default);
     }
 
     private IBackupCluster Interrupted(string method, Func<Task> interruption) =>

@@ -50,8 +50,10 @@ public sealed class LateRestoreWriteTests : IAsyncLifetime
         Assert.Empty(await client.Locks.ListAsync().Where(held => held.Holder is not null).ToListAsync());
     }
 
-    [Fact]
-    public async Task A_run_that_pauses_before_it_takes_the_lock_does_not_restore_over_live_data()
+    [Theory]
+    [InlineData("newer", "the cluster is not empty")]
+    [InlineData(null, "another run has finished")]
+    public async Task A_run_that_pauses_before_it_takes_the_lock_does_not_restore_again(string? value, string error)
     {
         await BackUpAsync(["a"]);
         await using var client = await _sites.B.ConnectAsync();
@@ -59,13 +61,48 @@ public sealed class LateRestoreWriteTests : IAsyncLifetime
         var paused = InterruptedCluster.Of(real, nameof(IBackupCluster.TakeOverLockAsync), async () =>
         {
             await RestoreAsync(real, RestoreTarget.WholeCluster);
-            await client.PutAsync("a", "newer");
+            if (value is null) await client.DeleteAsync("a");
+            else await client.PutAsync("a", value);
         });
 
         var failure = await Record.ExceptionAsync(() => RestoreAsync(paused, RestoreTarget.WholeCluster));
 
+        Assert.Equal(value, await client.GetStringAsync("a"));
+        Assert.Contains(error, Assert.IsType<KvBackupException>(failure).Message);
+    }
+
+    [Fact]
+    public async Task A_paused_run_writes_no_keys_if_another_run_has_only_the_users_left()
+    {
+        await BackUpAsync(["a"]);
+        await using var client = await _sites.B.ConnectAsync();
+        var real = new ConnectedCluster(client);
+        var paused = InterruptedCluster.Of(real, nameof(IBackupCluster.TakeOverLockAsync), async () =>
+        {
+            var marker = await real.GetAsync("system", "restore", default);
+            await real.PutAsync("system", "restore", $"{marker} written 1", null, default);
+            await client.PutAsync("a", "newer");
+        });
+
+        await RestoreAsync(paused, RestoreTarget.WholeCluster);
+
         Assert.Equal("newer", await client.GetStringAsync("a"));
-        Assert.Contains("the cluster is not empty", Assert.IsType<KvBackupException>(failure).Message);
+    }
+
+    [Fact]
+    public async Task A_run_does_not_report_success_while_another_run_may_still_write()
+    {
+        await BackUpAsync(["a"]);
+        await using var client = await _sites.B.ConnectAsync();
+        var real = new ConnectedCluster(client);
+        var other = new RestoreLock(real, RestoreTarget.WholeCluster, Silent);
+        var first = InterruptedCluster.Of(real, nameof(IBackupCluster.DeleteAsync), () => other.TakeOverAsync(default));
+
+        var failure =
+            await Assert.ThrowsAsync<KvBackupException>(() => RestoreAsync(first, RestoreTarget.WholeCluster));
+
+        Assert.Contains("has lost its lock", failure.Message);
+        Assert.NotNull(await real.GetAsync("system", "restore", default));
     }
 
     private async Task BackUpAsync(string[] keys)

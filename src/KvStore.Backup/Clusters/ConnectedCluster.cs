@@ -143,6 +143,7 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
 
     public Task ReleaseLockAsync(KvLock held) => held.DisposeAsync().AsTask();
 
-    public async Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
-        await _client.Keyspace(keyspace).DeleteAsync(key, cancellationToken).ConfigureAwait(false);
+    public async Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken cancellationToken) =>
+        await _client.Keyspace(keyspace).DeleteAsync(key, new KvWriteOptions { Fence = fence }, cancellationToken)
+            .ConfigureAwait(false);
 }

@@ -104,5 +104,5 @@ internal interface IBackupCluster
     /// <summary>Releases a lock, or leaves it to expire if the cluster is unreachable.</summary>
     Task ReleaseLockAsync(KvLock held);
 
-    Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
+    Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken cancellationToken);
 }

@@ -43,7 +43,7 @@ internal static class LockTakeover
             }
             catch (KvLeaseNotFoundException)
             {
-                // The lease has ended since the lock was described, and its claim has ended with it.
+                // The lease has expired or was revoked meanwhile, which has also removed its claim.
             }
         }
     }

@@ -83,14 +83,29 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             : await ResumeAsync(source, map, identity, started, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Stops a run that has paused after its beginning until another run has finished the restore.</summary>
-    /// <exception cref="KvBackupException">The marker is gone, and the target has keys.</exception>
-    public async Task RequireUnfinishedAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads the marker again, because another run may have advanced since this one began. If that run has written all
+    /// keys, <see cref="WrittenKeys"/> is set.
+    /// </summary>
+    /// <exception cref="KvBackupException">Another run has finished the restore.</exception>
+    public async Task RefreshAsync(CancellationToken cancellationToken)
     {
-        if (await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) is not null) return;
+        var current = await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false);
+        if (current == _stored) return;
 
+        if (current?.StartsWith(_progress + WrittenSeparator, StringComparison.Ordinal) == true)
+        {
+            _stored = _progress = current;
+            ExpiredKeys = TakeCount(ExpiredSeparator);
+            WrittenKeys = TakeCount(WrittenSeparator);
+            return;
+        }
+
+        // If the target has keys, report them like a run that has begun later.
         var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
+        throw new KvBackupException(KvBackupError.Failed,
+            "another run has finished this restore, or its marker was deleted");
     }
 
     /// <summary>
@@ -98,19 +113,20 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// write the keys again, because clients may have changed them. The write is conditional, so that a killed run's
     /// request cannot bring back the marker of a finished restore.
     /// </summary>
-    public Task EndKeysAsync(long written, long expired, CancellationToken cancellationToken)
+    public Task EndKeysAsync(long written, long expired, KvFence? fence, CancellationToken cancellationToken)
     {
         WrittenKeys = written;
         var expiredSuffix = target.SkipsExpired ? $"{ExpiredSeparator}{expired}" : "";
         return cluster.ReplaceAsync(Keyspace, _key, _stored, $"{_progress}{WrittenSeparator}{written}{expiredSuffix}",
-            _canExpire ? new KvWriteOptions { TimeToLive = LastStepTimeToLive } : null, cancellationToken);
+            new KvWriteOptions { TimeToLive = _canExpire ? LastStepTimeToLive : null, Fence = fence },
+            cancellationToken);
     }
 
-    public async Task EndAsync(CancellationToken cancellationToken)
+    public async Task EndAsync(KvFence? fence, CancellationToken cancellationToken)
     {
         try
         {
-            await cluster.DeleteAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false);
+            await cluster.DeleteAsync(Keyspace, _key, fence, cancellationToken).ConfigureAwait(false);
         }
         catch (KvPermissionDeniedException) when (WrittenKeys is not null)
         {

@@ -87,23 +87,25 @@ internal sealed class Restorer
         if (_target.SkipsExpired) _expired = new ExpiredKeyFilter(_marker.Started, _recoveryPoint);
         try
         {
+            if (_marker.WrittenKeys is null) await TakeOverAsync(cancellationToken).ConfigureAwait(false);
             if (_marker.WrittenKeys is { } written) _batcher.Written = written;
             else await RestoreKeyspacesAsync(source, progress, cancellationToken).ConfigureAwait(false);
-            if (Users is not null
-                && await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..] saved)
-            {
-                await _marker.EndKeysAsync(_batcher.Written, ExpiredKeys, cancellationToken).ConfigureAwait(false);
-                await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
-            }
-            await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
+            await FinishAsync(source, cancellationToken).ConfigureAwait(false);
         }
-        catch
+        catch (Exception e)
         {
             // Wait for the batches in flight and ignore their errors, so that only the first failure is reported.
             await _batcher.DrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (e is KvFencedException || e.InnerException is KvFencedException)
+                throw new KvBackupException(KvBackupError.Failed, "the restore has lost its lock, usually to another "
+                    + "run of it. Let that run finish. If there is none, run the restore again.", e);
+
             _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
-            await _lock.ReleaseAsync().ConfigureAwait(false);
             throw;
+        }
+        finally
+        {
+            await _lock.ReleaseAsync().ConfigureAwait(false);
         }
         if (_target.SkipsExpired) _notices.Inform($"expired keys left out: {ExpiredKeys}");
         _writer.ThrowIfConflicts(_batcher.Written);
@@ -111,6 +113,32 @@ internal sealed class Restorer
             _notices.Warn("no keys were restored: the backup has none" + (_target.IsWholeCluster ? ""
                 : $" that begin with '{_target.Prefix}' in keyspace '{_target.Keyspace}'"));
         return source.ToResult(_batcher.Written) with { ExpiredKeys = ExpiredKeys };
+    }
+
+    private async Task TakeOverAsync(CancellationToken cancellationToken)
+    {
+        await _lock.TakeOverAsync(cancellationToken).ConfigureAwait(false);
+        await _marker.RefreshAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Restores the users, and deletes the marker. The write that ends the keys is fenced, so that no run reports
+    /// success while another one still writes keys.
+    /// </summary>
+    private async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
+    {
+        if (Users is null || await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is not [_, ..] saved)
+        {
+            await _marker.EndAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        await _marker.EndKeysAsync(_batcher.Written, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
+
+        // The restored users may not permit the release.
+        await _lock.ReleaseAsync().ConfigureAwait(false);
+        await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
+        await _marker.EndAsync(fence: null, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task RestoreKeyspacesAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
@@ -125,12 +153,7 @@ internal sealed class Restorer
         _batcher.Written = _decided.Count - ExpiredKeys;
         // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
         await BuildIndexesAsync(PrecedesRecords).ConfigureAwait(false);
-
-        await _lock.TakeOverAsync(cancellationToken).ConfigureAwait(false);
-        await _marker.RequireUnfinishedAsync(cancellationToken).ConfigureAwait(false);
         await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
-        await _lock.ReleaseAsync().ConfigureAwait(false);
-
         await BuildIndexesAsync(index => !PrecedesRecords(index)).ConfigureAwait(false);
         if (keyspaces is not null)
             await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
@@ -260,9 +283,8 @@ internal sealed class Restorer
         }
     }
 
-    private static KvBackupException Failed(string path, KvException cause) => new(KvBackupError.Failed,
-        cause is KvFencedException ? $"the restore has lost its lock, usually to another run of it: {cause.Message}"
-            : $"{path}: {cause.Message}", cause);
+    private static KvBackupException Failed(string path, KvException cause) =>
+        new(KvBackupError.Failed, $"{path}: {cause.Message}", cause);
 
     /// <summary>
     /// Grants the replacement for a saved lease. A lease of an etcd keyspace becomes an ordinary lease if the target

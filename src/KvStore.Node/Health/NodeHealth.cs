@@ -53,7 +53,7 @@ internal sealed class NodeHealth(NodeId self, PeerReports peers, Func<ClusterMap
         node == self ? _status.Ailment : (Ailment)(peers.Of(node, time.Now)?.Ailment ?? 0);
 
     /// <summary>
-    /// Whether a peer's current sync is long, and much longer than this node's usual one. A stalled disk costs the peer
+    /// Whether a peer's latest sync is long, and much longer than this node's usual one. A stalled disk costs the peer
     /// its leaderships some seconds before the peer declines new ones.
     /// </summary>
     public bool HasStalledDisk(NodeId peer)

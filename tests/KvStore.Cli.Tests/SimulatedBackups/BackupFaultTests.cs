@@ -34,11 +34,11 @@ public sealed class BackupFaultTests
         var at = scene.Covered.Single().Until;
         var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
-        // Kill kvctl after each step of the restore in turn: raising the counters, writing the restore marker and
-        // loading the keys. The loop omits the last step, because that step completes the restore.
+        // Kill kvctl after each step of the restore in turn: raising the counters, writing the restore marker, taking
+        // the lock and loading the keys. The loop omits the step that completes the restore, and the lock's release.
         var last = scene.Life.Steps - before;
         Assert.InRange(last, 5, whole.Count + 3);
-        for (var step = 1; step < last; step++)
+        for (var step = 1; step < last - 1; step++)
         {
             using var target = scene.NewCluster();
             scene.Life.FailAfter(step, Killed);

@@ -21,7 +21,7 @@ public sealed class CoveredMomentsTests
         Put(scene, "user/1", "grace");
         scene.Pass(5 - scene.World.WallClock.Millisecond / 1000.0);
         var second = scene.Second;
-        Done(scene.Cluster.DeleteAsync("default", "user/1", default));
+        Done(scene.Cluster.DeleteAsync("default", "user/1", null, default));
         scene.Pass(5);
         scene.Save(1);
         Assert.Contains(scene.Check(second), entry => entry is { KeyText: "user/1", ValueText: "grace", Version: 2 });

@@ -107,7 +107,7 @@ public sealed class ExpiredKeyRestoreTests : IDisposable
         using var target = _scene.NewCluster();
         var marker = new RestoreMarker(target, Skipping(isWhole: true), _scene.Notices);
         Done(marker.BeginAsync(_scene.Source(at: null), default));
-        Done(marker.EndKeysAsync(written: 7, expired: 3, default));
+        Done(marker.EndKeysAsync(written: 7, expired: 3, fence: null, default));
 
         var result = Restore(target, Skipping(isWhole: true), at: null);
 

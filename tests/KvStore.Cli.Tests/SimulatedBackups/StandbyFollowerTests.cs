@@ -131,7 +131,7 @@ public sealed class StandbyFollowerTests
             scene.Source.EndKvctl();
             Done(scene.Source.Cluster.ReleaseAsync(scene.Source.Covered[0].Last.Name, default));
         }
-        Done(scene.Source.Cluster.DeleteAsync("default", "a/deleted", default));
+        Done(scene.Source.Cluster.DeleteAsync("default", "a/deleted", null, default));
         scene.Source.Save(18);
         Assert.Throws<KvBackupException>(() => scene.Promote(scene.Backup));
         Done(scene.Switchover.AbortAsync(null, default));

@@ -186,8 +186,8 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
 
     public Task ReleaseLockAsync(KvLock held) => Step(() => _real.ReleaseLockAsync(held));
 
-    public Task DeleteAsync(string keyspace, KvBytes key, CancellationToken token) =>
-        Step(() => _real.DeleteAsync(keyspace, key, token));
+    public Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken token) =>
+        Step(() => _real.DeleteAsync(keyspace, key, fence, token));
 
     public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold, CancellationToken token) =>
         Step(() => _real.History.BeginAsync(range, hold, token));
