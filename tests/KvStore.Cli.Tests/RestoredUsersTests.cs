@@ -86,6 +86,25 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         Assert.Equal(3, (await RunAsync(_new, root, "get", "restore", "--keyspace", "system")).ExitCode);
     }
 
+    [Fact]
+    public async Task A_user_who_may_not_use_locks_restores_a_prefix_and_learns_that_it_is_not_fenced()
+    {
+        var (root, restorer) = (_authority.MakeClient("root"), _authority.MakeClient("restorer"));
+        await SaveAsync(root);
+        await using var client = Connect(root);
+        await client.Roles.AddAsync("restorer");
+        await client.Roles.GrantAsync("restorer", new KvPermission(KvAccess.ReadWrite, KvRange.All));
+        await client.Roles.GrantAsync("restorer",
+            new KvPermission(KvAccess.ReadWrite, KvRange.Prefix("restore"), "system"));
+        await client.Users.AddAsync("restorer", roles: ["restorer"]);
+
+        var restore = await RunAsync(_old, restorer, "restore", _backups, "--prefix", "app/", "--as", "copy/");
+
+        Assert.True(restore.ExitCode == 0, restore.Error);
+        Assert.Contains("the writes of this restore are not fenced", restore.Error, StringComparison.Ordinal);
+        Assert.Equal("1", await client.GetStringAsync("copy/1"));
+    }
+
     private async Task SaveAsync(string administrator)
     {
         await using var root = Connect(administrator);
