@@ -11,6 +11,8 @@ import type { Call } from "./wire.js";
 const pollMs = 1000;
 /** The wait of an idle worker's request, which claims nothing. Repeating it detects a node that no longer answers. */
 const idlePollMs = 10_000;
+/** Stops the retries of a caller whose requests take longer than its TTL, once its wait is over. */
+const lossesMax = 3;
 
 /** How a worker of a queue or a scheduler claims a job. */
 export interface ClaimOptions extends LeaseOptions {
@@ -55,7 +57,7 @@ export class Worker<J extends Job> {
   async take(options: ClaimOptions, retries: RetryOptions = {}): Promise<J | undefined> {
     const { signal, ttlMs, keyspaceLocks = this.#transport.lockNames.isScopedByClient } = options;
     const deadline = performance.now() + (options.waitMs ?? Infinity);
-    do {
+    for (let losses = 0; ;) {
       const [sentAt, waitMs] = [leaseNow(), nextWait(deadline, pollMs)];
       const call = { body: { ...retries, ttlMs, keyspaceLocks, waitMs }, waitMs, signal, finishesAttempt: true };
       const json = await this.send<JobJson | undefined>("take", "POST", "/take", call);
@@ -68,9 +70,15 @@ export class Worker<J extends Job> {
         if (json) await this.#release(json);
         if (signal?.aborted || !hasCode(error, "LEASE_NOT_FOUND")) throw error;
       }
-      if (!json) await this.#idle(deadline - pollMs, signal);
-    } while (performance.now() < deadline);
-    return undefined;
+
+      if (!json) {
+        await this.#idle(deadline - pollMs, signal);
+        if (performance.now() >= deadline) return undefined;
+      } else if (++losses >= lossesMax && performance.now() >= deadline) {
+        const detail = "Each lease expired before its job arrived. Use a longer TTL.";
+        throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
+      }
+    }
   }
 
   async work(handler: (job: J) => unknown, options: WorkerOptions<J>, retries: RetryOptions = {}): Promise<void> {

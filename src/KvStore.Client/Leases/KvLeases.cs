@@ -138,7 +138,8 @@ public sealed class KvLeases : IKvLeases
         return new EtcdLeases(_client, _calls, keyspace);
     }
 
-    internal Task RevokeIfThereAsync(KvLeaseId lease) => _calls.RevokeAsync(lease, CancellationToken.None);
+    internal Task RevokeIfThereAsync(KvLeaseId lease, CancellationToken cancellationToken = default) =>
+        _calls.RevokeAsync(lease, cancellationToken);
 
     /// <returns>The lease id, and the timestamp at which the successful request was sent.</returns>
     private async Task<(KvLeaseId Id, long Sent)> SendGrantAsync(TimeSpan timeToLive, KvLeaseOptions options,

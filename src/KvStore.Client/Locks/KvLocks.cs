@@ -142,7 +142,7 @@ public sealed class KvLocks : IKvLocks
             // During the wait, the keyspace may have been created again with another lock scope. If the process was
             // paused, the next waiter may already hold the lock.
             if (await readFullName().ConfigureAwait(false) != name || lease.SafeFor == TimeSpan.Zero)
-                return (null, IsLost: true);
+                return await ReportLossAsync().ConfigureAwait(false);
             if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
             held = new KvLock(new AcquiredLock(_client, _calls, lease), relativeName, new KvFence(name, token));
             return (held, IsLost: false);
@@ -153,11 +153,21 @@ public sealed class KvLocks : IKvLocks
             // The lease expired while the caller was waiting in the lock's queue, for example because the cluster was
             // unreachable. A retry uses a new lease and joins the end of the queue.
             Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
-            return (null, IsLost: true);
+            return await ReportLossAsync().ConfigureAwait(false);
         }
         finally
         {
             if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
+        }
+
+        async Task<(KvLock? Held, bool IsLost)> ReportLossAsync()
+        {
+            // The cluster expires a lease later than this client does, and disposal does not revoke a lost lease. Its
+            // lock could outlast a limited wait.
+            if (waitLeft() is not null)
+                await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
+
+            return (null, IsLost: true);
         }
     }
 

@@ -130,6 +130,7 @@ public sealed class KvScheduler
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The claimed occurrence, or null if none is available.</returns>
+    /// <exception cref="KvTimeoutException">The job's lock kept expiring before the job could be returned.</exception>
     public Task<KvJobRun?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
         JobDispatcher<KvJobRun>.TakeAsync(_source, options, TimeSpan.Zero, cancellationToken);

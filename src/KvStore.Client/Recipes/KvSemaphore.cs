@@ -89,7 +89,9 @@ public sealed class KvSemaphore
             permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
-            await permit.DisposeAsync().ConfigureAwait(false);
+
+            // Disposal would leave the permit to a lost lease that the cluster may still have.
+            await permit.ReleaseAsync(cancellationToken).ConfigureAwait(false);
             if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
                 throw KvLocks.TooManyLosses(permit.Name);
         }

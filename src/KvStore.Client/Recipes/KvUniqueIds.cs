@@ -167,7 +167,9 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     private async Task TakeWorkerAsync(CancellationToken cancellationToken)
     {
-        await ReleaseLockAsync().ConfigureAwait(false);
+        // Disposal would leave the number to a lost lease that the cluster may still have, and no other may be free.
+        if (TakeHeld() is { } lost) await lost.ReleaseAsync(cancellationToken).ConfigureAwait(false);
+
         var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
@@ -213,9 +215,14 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     private async Task ReleaseLockAsync()
     {
+        if (TakeHeld() is { } held) await held.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private KvLock? TakeHeld()
+    {
         KvLock? held;
         lock (_gate) (held, _held) = (_held, null);
-        if (held is not null) await held.DisposeAsync().ConfigureAwait(false);
+        return held;
     }
 
     private string NameOf(int worker) => string.Create(CultureInfo.InvariantCulture, $"ids/{Name}/{worker}");

@@ -189,9 +189,11 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
     /// <summary>Records the end of the attempt if possible, and releases the job in any case.</summary>
     private async Task<bool> EndOrReleaseAsync(JobEnding ending, Action<ILogger, string, string> logFailure)
     {
+        // The cluster may still accept the fence of a lost lock, which saves the attempt of a job that is put back.
+        var isWorthTrying = SafeFor > TimeSpan.Zero || ending.Release == JobReleaseReason.Returned;
         try
         {
-            return !_held.IsReleased && SafeFor > TimeSpan.Zero && !_table.Environment.IsClosed
+            return !_held.IsReleased && isWorthTrying && !_table.Environment.IsClosed
                 && await TryEndAsync(ending, CancellationToken.None).ConfigureAwait(false);
         }
         catch (KvException e)

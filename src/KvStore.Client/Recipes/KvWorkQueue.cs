@@ -215,6 +215,7 @@ public sealed class KvWorkQueue
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The job, or null if none is available.</returns>
+    /// <exception cref="KvTimeoutException">The job's lock kept expiring before the job could be returned.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>

@@ -1,5 +1,8 @@
+using System.Collections.Concurrent;
+using System.Reflection;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using KvStore.Client.Internal.Leases;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
@@ -17,6 +20,12 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     private readonly string _name = $"p{Guid.NewGuid():N}";
     private readonly PausedClock _clock = new();
 
+    public static IEnumerable<object[]> LossesOfJobs =>
+        from pausedAfter in new[] { typeof(AcquireLockRequest), typeof(TransactionRequest) }
+        from renewal in new[] { KvLockRenewal.Automatic, KvLockRenewal.None }
+        from expiresLeases in new[] { false, true }
+        select new object[] { pausedAfter, renewal, expiresLeases };
+
     [Fact]
     public async Task A_lock_that_was_lost_is_acquired_again()
     {
@@ -31,9 +40,10 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         AssertHeld((await client.Elections.CampaignAsync(_name, "", Long)).SafeFor);
     }
 
-    [Fact]
-    public async Task A_permit_that_was_lost_while_the_gate_was_released_is_acquired_again()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_permit_that_was_lost_while_the_gate_was_released_is_acquired_again(bool expiresLeases)
     {
+        _clock.ExpiresLeases = expiresLeases;
         var other = await new KvSemaphore(Root, _name, 1).AcquireAsync(Long);
         await using var client = Connect(pausedAfter: typeof(LeaseRevokeRequest));
         var waiting = new KvSemaphore(client, _name, 1).AcquireAsync(Long);
@@ -44,15 +54,75 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     }
 
     [Theory]
-    [InlineData(typeof(AcquireLockRequest), 1)]
-    [InlineData(typeof(TransactionRequest), 2)]
-    public async Task A_job_that_was_lost_is_taken_again(Type pausedAfter, int attempt)
+    [InlineData(typeof(AcquireLockRequest))]
+    [InlineData(typeof(TransactionRequest))]
+    public async Task A_job_that_was_lost_is_taken_again_and_keeps_its_attempt(Type pausedAfter)
     {
         await new KvWorkQueue(Root, _name).EnqueueAsync("job");
         await using var client = Connect(pausedAfter);
         var job = await new KvWorkQueue(client, _name).TakeAsync(Long).WaitAsync(Patiently.Limit);
         AssertHeld(job.SafeFor);
-        Assert.Equal(attempt, job.Attempt);
+        Assert.Equal(1, job.Attempt);
+    }
+
+    [Theory, MemberData(nameof(LossesOfJobs))]
+    public async Task TryTake_does_not_report_a_job_as_unavailable_because_it_has_lost_its_own_lock(Type pausedAfter,
+        KvLockRenewal renewal, bool expiresLeases)
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.ExpiresLeases = expiresLeases;
+        await using var client = Connect(pausedAfter);
+
+        var job = await new KvWorkQueue(client, _name).TryTakeAsync(Long with { Renewal = renewal });
+
+        AssertHeld(Assert.IsType<KvWorkItem>(job).SafeFor);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task TryTake_through_a_decorator_releases_its_lost_lock(bool expiresLeases)
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.ExpiresLeases = expiresLeases;
+        await using var client = Connect(pausedAfter: typeof(TransactionRequest));
+
+        var job = await new KvWorkQueue(Decorator.Of(client), _name).TryTakeAsync(Long);
+
+        AssertHeld(Assert.IsType<KvWorkItem>(job).SafeFor);
+    }
+
+    [Fact]
+    public async Task TryAcquire_is_not_refused_because_of_its_own_lost_lease()
+    {
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        var held = await client.Locks.TryAcquireAsync(_name, Long);
+
+        AssertHeld(Assert.IsType<KvLock>(held).SafeFor);
+    }
+
+    [Fact]
+    public async Task A_limited_wait_is_not_spent_behind_its_own_lost_lease()
+    {
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        var acquiring = client.Locks.AcquireAsync(_name, Long with { Wait = 2 * Pause });
+
+        AssertHeld((await acquiring.WaitAsync(Patiently.Limit)).SafeFor);
+    }
+
+    [Fact]
+    public async Task A_generator_gets_its_only_worker_number_back_after_a_pause()
+    {
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: null);
+        await using var ids = new KvUniqueIds(client, _name, workers: 1, Long);
+        var before = await ids.NextAsync();
+
+        _clock.Jump();
+
+        Assert.True(await ids.NextAsync() > before);
     }
 
     [Fact]
@@ -72,13 +142,15 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         AssertHeld((await new KvSemaphore(client, _name, 1).AcquireAsync(Long)).SafeFor);
     }
 
-    [Fact]
-    public async Task TryTake_fails_if_every_lock_is_lost_while_its_job_starts()
+    [Theory, MemberData(nameof(LossesOfJobs))]
+    public async Task TryTake_fails_if_every_lock_is_lost(Type pausedAfter, KvLockRenewal renewal, bool expiresLeases)
     {
         await new KvWorkQueue(Root, _name).EnqueueAsync("job");
-        _clock.PausesMax = 20;
-        await using var client = Connect(pausedAfter: typeof(TransactionRequest));
-        await Assert.ThrowsAsync<KvTimeoutException>(() => new KvWorkQueue(client, _name).TryTakeAsync(Long));
+        (_clock.PausesMax, _clock.ExpiresLeases) = (20, expiresLeases);
+        await using var client = Connect(pausedAfter);
+
+        await Assert.ThrowsAsync<KvTimeoutException>(
+            () => new KvWorkQueue(client, _name).TryTakeAsync(Long with { Renewal = renewal }));
     }
 
     [Fact]
@@ -115,10 +187,30 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         new KvClientOptions { Timeout = Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary },
         address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter)));
 
-    /// <summary>Jumps without firing a timer, which is what a process sees directly after a pause.</summary>
+    /// <summary>An application's own implementation of the client, which forwards every call.</summary>
+    public class Decorator : DispatchProxy
+    {
+        private IKvClient? _inner;
+
+        public static IKvClient Of(IKvClient inner)
+        {
+            var proxy = Create<IKvClient, Decorator>();
+            ((Decorator)proxy)._inner = inner;
+            return proxy;
+        }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Invoke(_inner, args);
+    }
+
+    /// <summary>By default, jumps without firing a timer, as a process sees it directly after a pause.</summary>
     private sealed class PausedClock : TimeProvider
     {
+        private readonly ConcurrentQueue<Action> _expiryChecks = new();
         private int _jumps;
+
+        /// <summary>Whether a jump fires the expiry timers of leases. The cluster still has those leases.</summary>
+        public bool ExpiresLeases { get; set; }
 
         public int PausesMax { get; set; } = 1;
 
@@ -132,6 +224,15 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         {
             Interlocked.Increment(ref _jumps);
             Paused?.Invoke();
+            if (!ExpiresLeases) return;
+
+            foreach (var check in _expiryChecks) check();
+        }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            if (state is RenewedLease) _expiryChecks.Enqueue(() => callback(state));
+            return base.CreateTimer(callback, state, dueTime, period);
         }
 
         public override long GetTimestamp() =>

@@ -7,9 +7,9 @@ from typing import Any
 
 from harness.cluster import PLAIN
 from harness.drivers import Call, Client, ClientError, error_of
-from harness.requests import GRANT, RENEWAL, read_of
+from harness.requests import GRANT, JOB_START, RENEWAL, read_of
 from harness.scenario import Lane, scenario
-from harness.stage import Stage
+from harness.stage import PATIENT, Stage
 from harness.waiting import growing, wait_until
 
 
@@ -170,11 +170,27 @@ def the_holder_of_a_job_learns_of_its_loss_first(stage: Stage) -> None:
     check_that_the_holder_learns_first(stage, "take")
 
 
+@scenario(Lane.WAITING, lacking="dotnet")
+def a_take_without_a_wait_is_repeated_if_its_lease_expires_on_the_way(stage: Stage) -> None:
+    """The .NET SDK renews the lease while it waits for the response, and PausedHolderTests covers its losses."""
+    kv, queue = stage.connect_through_proxy(), stage.name
+    job_id = stage.rival.enqueue(queue, "job")
+    start = stage.proxy.intercept(JOB_START)
+    taking = kv.start("take", queue, ttl=10)
+    start.wait()
+
+    wait_until_free(f"queue/{queue}/jobs/{job_id}")
+    start.deliver()
+
+    assert taking.result(), "The take reported an empty queue."
+
+
 @scenario(Lane.WAITING)
 def a_paused_worker_has_lost_its_job_and_cannot_complete_it(stage: Stage) -> None:
     kv, queue = stage.connect(driver=stage.start_own_driver()), stage.name
     kv.enqueue(queue, "job")
-    job = next(filter(None, (held(kv.start("take", queue, ttl=ttl)) for ttl in growing(2))))
+    # An attempt waits, because the cluster may still hold the lock of the previous attempt.
+    job = next(filter(None, (held(kv.start("take", queue, ttl=ttl, wait=PATIENT)) for ttl in growing(2))))
     kv.driver.process.send_signal(signal.SIGSTOP)
     wait_until_free(job["lock"])
     assert stage.rival.take(queue)["attempt"] > job["attempt"]

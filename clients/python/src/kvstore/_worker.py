@@ -24,6 +24,8 @@ _POLL = 1
 # An idle worker waits with a request that claims nothing. Repeating it detects a node that no longer answers.
 _IDLE_POLL = 10
 _STOP_CHECK = 0.25
+# Stops the retries of a caller whose requests take longer than its TTL, once its wait is over.
+_LOSSES_MAX = 3
 
 
 class StopSignal(Protocol):
@@ -92,14 +94,17 @@ class Worker(Generic[J]):
 
     async def _poll(self, deadline: float, stop: StopSignal | None) -> J | None:
         """Waits for a job. If the caller is cancelled or interrupted, a job that arrives later keeps its attempt."""
-        is_interrupted = False
+        is_interrupted = is_lost = False
+        losses = 0
         claimed: list[J] = []
 
         def is_wanted() -> bool:
             return not (is_interrupted or self._transport.is_closed or (stop and stop.is_set()))
 
         async def claim() -> None:
-            if job := await self._claim(min(_clock.until(deadline), _POLL), is_wanted):
+            nonlocal is_lost
+            job, is_lost = await self._claim(min(_clock.until(deadline), _POLL), is_wanted)
+            if job:
                 claimed.append(job)
             if is_interrupted:
                 await give_back()
@@ -114,9 +119,13 @@ class Worker(Generic[J]):
             while not claimed and not (stop and stop.is_set()):
                 self._transport.raise_if_closed()
                 await self._transport.runtime.protect(claim())()
-                if claimed or _clock.now() >= deadline:
+                if is_lost:
+                    losses += 1
+                    _require_retries_left(losses, deadline)
+                elif claimed or _clock.now() >= deadline:
                     break
-                await self._idle(deadline, stop, is_wanted)
+                else:
+                    await self._idle(deadline, stop, is_wanted)
             self._transport.raise_if_closed()
         except BaseException:
             is_interrupted = True
@@ -162,14 +171,15 @@ class Worker(Generic[J]):
                     raise
                 self._can_idle = False
 
-    async def _claim(self, wait: float, is_wanted: Callable[[], bool]) -> J | None:
+    async def _claim(self, wait: float, is_wanted: Callable[[], bool]) -> tuple[J | None, bool]:
+        """Returns a job or None, and whether a job was given back because its lease had expired on the way."""
         path, body = f"{self._path}/take", self._lock | self._retries | {"waitMs": milliseconds(wait)}
         call = Call(f"{self._kind}.take", "POST", path, body, is_cleanup=True, wait=wait, is_wanted=is_wanted)
         # An abandoned attempt can cost a job its attempt, so a slow response is awaited while its lease can be valid.
         call.attempt_timeout = max(self._transport.settings.attempt_timeout, min(self._ttl, 10))
         response = await self._transport.send(call)
         if not response.content:
-            return None
+            return None, False
         members = json.loads(response.content)
         lease = Lease(self._transport, members, response.sent_at)
         job = self._job_type(self._kind, self._path, members, lease, self._retries)
@@ -180,7 +190,12 @@ class Worker(Generic[J]):
         finally:
             if not is_held:
                 await clean_up(job._lease, job.release)
-        return job if is_held else None
+        return (job, False) if is_held else (None, True)
+
+
+def _require_retries_left(losses: int, deadline: float) -> None:
+    if losses >= _LOSSES_MAX and _clock.now() >= deadline:
+        raise KvError("DEADLINE_EXCEEDED", "Each lease expired before its job arrived. Use a longer TTL.")
 
 
 async def _handle(job: J, handler: Callable[[J], Awaitable[object]]) -> None:

@@ -159,7 +159,6 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         var present = Waiting();
         var expired = present.FindAll(request => request.TimeLeft <= TimeSpan.Zero);
         _search.BeginPass(isExhaustive: expired.Count > 0);
-        var losses = 0;
         while (present.Exists(request => !request.Task.IsCompleted))
         {
             var count = Math.Clamp(Waiting().Count, 1, RoundSizeMax);
@@ -169,26 +168,47 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
                 foreach (var request in expired) request.TrySetResult(null);
                 return false;
             }
-            var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _starting = starting.Task;
-            try
-            {
-                // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
-                if (Waiting().Count > 0 && await ClaimAsync(candidates).ConfigureAwait(false)) losses++;
-            }
-            finally
-            {
-                starting.SetResult();
-            }
-            if (losses < KvLocks.LossesMax) continue;
-            foreach (var request in present.Where(request => request.TimeLeft <= TimeSpan.Zero))
-                request.TrySetException(KvLocks.TooManyLosses(candidates[0].LockName));
+
+            var lost = await ClaimForWaitingAsync(candidates).ConfigureAwait(false);
+            if (lost.Count > 0) await RecoverFromLossAsync(lost, candidates[0].LockName).ConfigureAwait(false);
         }
         return true;
     }
 
-    /// <returns>Whether a lock was lost before its job could be delivered.</returns>
-    private async Task<bool> ClaimAsync(List<JobCandidate> candidates)
+    /// <summary>Releases lost locks, and fails the callers that have had too many losses and no time left.</summary>
+    private async Task RecoverFromLossAsync(List<JobLock> lost, string lockName)
+    {
+        // The client may have been disposed if its last caller was cancelled.
+        if (Waiting() is not { Count: > 0 } waiting) return;
+
+        await Task.WhenAll(lost.Select(_locks.ReleaseLostAsync)).ConfigureAwait(false);
+
+        foreach (var request in waiting)
+        {
+            request.Losses++;
+            if (request.Losses >= KvLocks.LossesMax && request.TimeLeft <= TimeSpan.Zero)
+                request.TrySetException(KvLocks.TooManyLosses(lockName));
+        }
+    }
+
+    /// <inheritdoc cref="ClaimAsync"/>
+    private async Task<List<JobLock>> ClaimForWaitingAsync(List<JobCandidate> candidates)
+    {
+        var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _starting = starting.Task;
+        try
+        {
+            // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
+            return Waiting().Count > 0 ? await ClaimAsync(candidates).ConfigureAwait(false) : [];
+        }
+        finally
+        {
+            starting.SetResult();
+        }
+    }
+
+    /// <returns>The locks that were lost before their jobs could be delivered.</returns>
+    private async Task<List<JobLock>> ClaimAsync(List<JobCandidate> candidates)
     {
         var locks = await _locks.TryAcquireAsync(candidates.ConvertAll(job => job.LockName)).ConfigureAwait(false);
         List<(JobCandidate Candidate, JobLock Lock)> claims = [];
@@ -205,9 +225,11 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         try
         {
             // Starting a job uses up one of its attempts, even if its lock is already lost.
-            claims.RemoveAll(claim => claim.Lock.SafeFor == TimeSpan.Zero);
-            await StartAsync([.. claims.Take(Waiting().Count)], unused).ConfigureAwait(false);
-            return unused.Any(held => held.SafeFor == TimeSpan.Zero && !held.HasGivenUp);
+            var byIsLost = claims.ToLookup(claim => claim.Lock.SafeFor == TimeSpan.Zero);
+            foreach (var (candidate, _) in byIsLost[true]) _search.Retry(candidate);
+
+            await StartAsync([.. byIsLost[false].Take(Waiting().Count)], unused).ConfigureAwait(false);
+            return [.. unused.Where(held => held.SafeFor == TimeSpan.Zero && !held.HasGivenUp)];
         }
         finally
         {
@@ -248,6 +270,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
                 isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
             else undelivered.Add(job);
+            if (!isDelivered && held.SafeFor == TimeSpan.Zero) _search.Retry(candidate);
             // If the cluster had no space to record the job's start, the job's key is unchanged, so the job stays at
             // the head of the list even if it fails. Continue the search at another position in the list, as if another
             // client had taken the job.

@@ -29,6 +29,14 @@ internal sealed class JobLock
     public JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release) =>
         (_fence, Lease, _lost, _safeFor, _release) = (fence, lease.Id, () => lease.Lost, () => lease.SafeFor, release);
 
+    private JobLock() =>
+        (_lost, _safeFor, _release) = (() => new(canceled: true), () => TimeSpan.Zero, _ => Task.CompletedTask);
+
+    /// <summary>Returns a lock that was lost during its acquisition. It has no token, and needs no release.</summary>
+    public static JobLock AlreadyLost() => new();
+
+    public string FullName => _fence.Lock;
+
     public ulong Token => _fence.Token;
 
     public KvLeaseId Lease { get; }

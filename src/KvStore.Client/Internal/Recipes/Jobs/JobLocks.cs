@@ -46,21 +46,18 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
 
     /// <param name="names">Distinct lock names for which <see cref="Holds"/> is false. A name that is already held must
     /// not be passed, because the cluster would grant the lock a second time to the same lease.</param>
-    /// <returns>For each name, the lock, or null if another lease holds it or it is already lost.</returns>
+    /// <returns>For each name, the lock, which may already be lost, or null if another lease holds it.</returns>
     public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
         if (client is not KvClient own)
-            return await AcquireAloneAsync(names, name => client.Locks.TryAcquireAsync(name, options))
-                .ConfigureAwait(false);
+            return await AllOrNoneAsync([.. names.Select(AcquireAloneAsync)]).ConfigureAwait(false);
         // The keyspace is read after the jobs were found. If it is replaced later, starting those jobs fails.
         var keyspace = await LockKeyspace.ReadAsync(own, CancellationToken.None).ConfigureAwait(false);
         if (options.Renewal == KvLockRenewal.None)
         {
             var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
-            // A lost lock is not retried here, because only the dispatcher knows whether a worker still waits.
-            return await AcquireAloneAsync(names, async name => (await own.Locks.ClaimOnceAsync(name,
-                () => new(scope.FullName(name)), options, () => TimeSpan.Zero, CancellationToken.None)
-                .ConfigureAwait(false)).Held).ConfigureAwait(false);
+            return await AllOrNoneAsync([.. names.Select(name => AcquireUnrenewedAsync(own, scope, name))])
+                .ConfigureAwait(false);
         }
         for (var attempt = 1; ; attempt++)
         {
@@ -77,6 +74,22 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
                 Log.RecipeRetry(_environment.Log, names[0], e.Message);
             }
         }
+    }
+
+    /// <summary>
+    /// Releases a lock that was lost before its job was delivered. The usual release skips the lock of a lost lease,
+    /// but the cluster may still have that lease, and would then refuse the next attempt.
+    /// </summary>
+    public async Task ReleaseLostAsync(JobLock lost)
+    {
+        if (lost.Token == 0) return;
+
+        // The lease is not revoked if it may be shared, because other workers may not have noticed its loss yet.
+        if (client is KvClient own)
+            await new LockCalls(own).ReleaseAsync(lost.FullName, lost.Token, CancellationToken.None)
+                .ConfigureAwait(false);
+        else
+            await RevokeAloneAsync(lost).ConfigureAwait(false);
     }
 
     /// <summary>Renews the leases now, and returns whether one of them turned out to be revoked.</summary>
@@ -135,9 +148,30 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         }
     }
 
-    private static Task<JobLock?[]> AcquireAloneAsync(IReadOnlyList<string> names,
-        Func<string, Task<KvLock?>> acquire) => AllOrNoneAsync([.. names.Select(async name =>
-            await acquire(name).ConfigureAwait(false) is { } held ? new JobLock(held) : null)]);
+    private async Task<JobLock?> AcquireAloneAsync(string name) =>
+        await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false) is { } held ? new JobLock(held) : null;
+
+    private async Task RevokeAloneAsync(JobLock lost)
+    {
+        try
+        {
+            await client.Leases.RevokeAsync(lost.Lease).ConfigureAwait(false);
+        }
+        catch (KvLeaseNotFoundException e)
+        {
+            Log.RecipeRetry(_environment.Log, lost.FullName, e.Message);
+        }
+    }
+
+    /// <summary>Does not retry a lost lock, because only the dispatcher knows whether a worker still waits.</summary>
+    private async Task<JobLock?> AcquireUnrenewedAsync(KvClient own, LockNamespace scope, string name)
+    {
+        var (held, isLost) = await own.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
+            () => TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
+
+        if (isLost) return JobLock.AlreadyLost();
+        return held is null ? null : new JobLock(held);
+    }
 
     /// <summary>
     /// Reserves the lock names under the lease that accepts new locks, so that a rotation does not revoke that lease. A

@@ -9,4 +9,7 @@ internal sealed class JobRequest<TJob>(TimeSpan? wait, TimeProvider time)
     private readonly long _started = time.GetTimestamp();
 
     public TimeSpan TimeLeft => wait - time.GetElapsedTime(_started) ?? TimeSpan.MaxValue;
+
+    /// <summary>How often a lock was lost before its job could be delivered, while this caller waited.</summary>
+    public int Losses { get; set; }
 }

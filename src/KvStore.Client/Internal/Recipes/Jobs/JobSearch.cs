@@ -67,7 +67,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         source.Shared?.Publish([]);
     }
 
-    /// <summary>Starts a pass over the jobs, in which each is tried at most once.</summary>
+    /// <summary>Starts a pass over the jobs, in which each is tried once unless its lock is lost.</summary>
     /// <param name="isExhaustive">Whether the pass must also try the jobs that are already started, and may have been
     /// abandoned, before it reports that no job is available.</param>
     public void BeginPass(bool isExhaustive)
@@ -120,6 +120,13 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             if (next.FindLast(job => !job.IsStarted) is { } last) _history.Streak = last.Streak;
             if (next.Count > 0) return next;
         }
+    }
+
+    /// <summary>Lets this pass try a job again, because its lock was lost before the job was delivered.</summary>
+    public void Retry(JobCandidate job)
+    {
+        _pass.Tried.Remove(job.Identity);
+        Sweep();
     }
 
     /// <summary>Records that another client holds the lock of a job that had not been started.</summary>

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>One pass of a <see cref="JobSearch{TJob}"/>, in which each job is tried at most once.</summary>
+/// <summary>One pass of a <see cref="JobSearch{TJob}"/>, which tries each job once unless its lock is lost.</summary>
 internal sealed class JobSearchPass(bool isExhaustive)
 {
     /// <summary>
@@ -9,7 +9,7 @@ internal sealed class JobSearchPass(bool isExhaustive)
     /// </summary>
     public bool IsExhaustive => isExhaustive;
 
-    /// <summary>The jobs that this pass has tried. Later scans omit them, so that the pass terminates.</summary>
+    /// <summary>The jobs that this pass has tried. Later scans omit them, so that the pass runs out of jobs.</summary>
     public HashSet<(KvBytes Key, ulong Revision)> Tried { get; } = [];
 
     /// <summary>Whether a scan in this pass has included the jobs that are already started.</summary>
