@@ -61,14 +61,21 @@ def a_holder_learns_of_its_loss_when_its_machine_wakes(stage: Stage) -> None:
 @scenario(Lane.WAITING)
 def a_lock_that_is_lost_before_its_response_arrives_is_not_handed_out(stage: Stage) -> None:
     kv = stage.connect_through_proxy(stage.start_own_driver())
-    response = stage.proxy.intercept(ACQUIRE)
+    # The .NET SDK repeats an unanswered request every few seconds, which a busy machine leaves it time for.
+    responses = [stage.proxy.intercept(ACQUIRE) for _ in range(50)]
     acquiring = kv.start("lock", stage.name, wait=0)
-    response.wait()
+    responses[0].wait()
+
     # The lock passes on, as it would during the sleep. This comes first, because a client may revoke its lost lease.
+    # The rival is already waiting, so that a repeated request cannot overtake it.
+    successor = stage.rival.start("lock", stage.name)
+    wait_for_waiters(stage.name, 1)
     PLAIN.send("DELETE", f"leases/{PLAIN.lock(stage.name)['holder']['lease']}")
-    stage.rival.lock(stage.name)
+    successor.result()
+
     kv.sleep_machine(SLEEP)
-    response.deliver()
+    for response in responses:
+        response.deliver()
     assert error_of(acquiring.result).code in (*TIMEOUTS, "LEASE_NOT_FOUND")
 
 
