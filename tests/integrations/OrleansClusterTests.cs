@@ -149,8 +149,11 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
                     (reminders.MinimumReminderPeriod, reminders.RefreshReminderListPeriod) = (Second, 2 * Second));
         }
 
-        public void Configure(IConfiguration configuration, IClientBuilder client) =>
+        public void Configure(IConfiguration configuration, IClientBuilder client)
+        {
             Connect(client.UseKvStoreClustering().Services, configuration);
+            client.Configure<ClientMessagingOptions>(messaging => messaging.ResponseTimeout = Wait.Limit);
+        }
 
         private static IServiceCollection Connect(IServiceCollection services, IConfiguration configuration) =>
             services.AddKvStoreClient(configuration[ConnectionSetting]!, options => options.Timeout = Wait.Limit);
