@@ -79,13 +79,7 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         };
         await server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
-        // Make the client send pings. If the last stream closes just after Kestrel has begun to stop, Kestrel does not
-        // notice until the next frame arrives.
-        using var pinging = new SocketsHttpHandler
-        {
-            KeepAlivePingDelay = TimeSpan.FromSeconds(1), KeepAlivePingTimeout = Timeout.InfiniteTimeSpan,
-        };
-        using var channel = GrpcChannel.ForAddress(stopping.Endpoint, new() { HttpHandler = pinging });
+        using var channel = GrpcChannel.ForAddress(stopping.Endpoint);
 
         using var session = new Kv.KvClient(channel).Session();
         await AnsweredAsync(session);
@@ -104,9 +98,23 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         await described.RequestStream.WriteAsync(new Reflection.ServerReflectionRequest { ListServices = "" });
         await Expect.NextAsync(described.ResponseStream);
 
-        await server.StopAsync(CancellationToken.None).Soon();
+        var stop = server.StopAsync(CancellationToken.None);
+
+        // If the last stream closes just after Kestrel has begun to stop, Kestrel does not notice until the client
+        // acts. The client closes its connection once it has read the end of every stream.
+        await Task.WhenAll(FailsAsync(session.ResponseStream), FailsAsync(watch.ResponseStream),
+            FailsAsync(kept.ResponseStream), FailsAsync(observed.ResponseStream),
+            FailsAsync(described.ResponseStream), ReadToEndAsync(health.ResponseStream)).Soon();
+        await stop.Soon();
         await stopping.DisposeAsync();
     }
+
+    /// <summary>The status varies, because Kestrel can close the connection before it has sent the trailers.</summary>
+    private static Task<RpcException> FailsAsync<T>(IAsyncStreamReader<T> responses) =>
+        Assert.ThrowsAsync<RpcException>(() => ReadToEndAsync(responses));
+
+    private static async Task ReadToEndAsync<T>(IAsyncStreamReader<T> responses) =>
+        await responses.ReadAllAsync().CountAsync();
 
     private static async Task AnsweredAsync(AsyncDuplexStreamingCall<SessionRequest, SessionResponse> session)
     {
