@@ -88,6 +88,12 @@ public sealed class KvLock : IAsyncDisposable
         await GiveUpLeaseAsync().ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Releases a disposed lock before a retry. Disposal does not revoke a lost lease, but the cluster may still have
+    /// that lease, and would then refuse the next attempt.
+    /// </summary>
+    internal Task ReleaseLostAsync(CancellationToken cancellationToken) => _hold.ReleaseAsync(Fence, cancellationToken);
+
     /// <summary>Revokes the lease, which also releases the lock.</summary>
     private async Task GiveUpLeaseAsync()
     {

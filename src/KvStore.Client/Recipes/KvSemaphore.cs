@@ -86,12 +86,15 @@ public sealed class KvSemaphore
             return permit;
         for (var attempt = 1; ; attempt++)
         {
-            permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
+            List<KvLock> disposed = [];
+            permit = await WaitInQueueAsync(options, started, disposed, cancellationToken).ConfigureAwait(false);
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
 
             // Disposal would leave the permit to a lost lease that the cluster may still have.
             await permit.ReleaseAsync(cancellationToken).ConfigureAwait(false);
+            await Task.WhenAll(disposed.Select(held => held.ReleaseLostAsync(cancellationToken))).ConfigureAwait(false);
+
             if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
                 throw KvLocks.TooManyLosses(permit.Name);
         }
@@ -175,19 +178,23 @@ public sealed class KvSemaphore
         }
     }
 
-    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started,
+    /// <summary>Waits for a permit. Adds the other locks that it has acquired to <paramref name="disposed"/>.</summary>
+    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started, List<KvLock> disposed,
         CancellationToken cancellationToken)
     {
         // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
         // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
         await using var gate =
             await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
+        disposed.Add(gate);
+
         return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
-            ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
+            ?? await FirstAsync(Left(options, started), disposed, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>
-    private async Task<KvLock> FirstAsync(KvLockOptions options, CancellationToken cancellationToken)
+    private async Task<KvLock> FirstAsync(KvLockOptions options, List<KvLock> disposed,
+        CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var waiting = Enumerable.Range(0, Permits).Select(async slot =>
@@ -207,8 +214,11 @@ public sealed class KvSemaphore
         foreach (var other in waiting)
         {
             await ((Task)other).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (other.IsCompletedSuccessfully)
-                await (await other.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+            if (!other.IsCompletedSuccessfully) continue;
+
+            var surplus = await other.ConfigureAwait(false);
+            await surplus.DisposeAsync().ConfigureAwait(false);
+            disposed.Add(surplus);
         }
         return await first.ConfigureAwait(false);
     }

@@ -99,6 +99,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// </summary>
     /// <exception cref="KvResourceExhaustedException">All worker numbers are in use, or the 41-bit timestamps are
     /// exhausted.</exception>
+    /// <exception cref="KvTimeoutException">The lease of the worker number kept expiring.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     /// <exception cref="KvPreconditionFailedException">The worker's key contains a value that no generator
     /// wrote.</exception>
@@ -205,10 +206,10 @@ public sealed class KvUniqueIds : IAsyncDisposable
             return await _client.Locks.AcquireAsync(name, _lockOptions with { Wait = wait }, cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (KvTimeoutException)
+        catch (KvTimeoutException e) when (!e.IsLeaseLoss)
         {
             // Treat the lock as held by another generator. The lock API throws the same exception whether the lock
-            // stays held or the cluster does not respond, so the two cases cannot be distinguished.
+            // stays held or the cluster does not respond, so only the loss of this generator's leases is reported.
             return null;
         }
     }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Internal.Leases;
@@ -19,12 +18,18 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     private readonly string _name = $"p{Guid.NewGuid():N}";
     private readonly PausedClock _clock = new();
+    private readonly ConcurrentQueue<object> _sent = new();
 
     public static IEnumerable<object[]> LossesOfJobs =>
         from pausedAfter in new[] { typeof(AcquireLockRequest), typeof(TransactionRequest) }
         from renewal in new[] { KvLockRenewal.Automatic, KvLockRenewal.None }
         from expiresLeases in new[] { false, true }
         select new object[] { pausedAfter, renewal, expiresLeases };
+
+    public static IEnumerable<object[]> RepeatedLosses =>
+        from isDecorated in new[] { false, true }
+        from losses in Enumerable.Range(KvLocks.LossesMax, 8)
+        select new object[] { isDecorated, losses };
 
     [Fact]
     public async Task A_lock_that_was_lost_is_acquired_again()
@@ -50,6 +55,23 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         await Patiently.UntilAsync(
             async () => (await Root.Locks.DescribeAsync(other.Name)).WaitingCount == 1, "the client waits");
         await other.ReleaseAsync();
+        AssertHeld((await waiting.WaitAsync(Patiently.Limit)).SafeFor);
+    }
+
+    [Theory, InlineData(2), InlineData(3), InlineData(8)]
+    public async Task A_semaphore_is_not_refused_because_of_its_own_lost_gate(int permits)
+    {
+        var others = new List<KvLock>();
+        while (others.Count < permits) others.Add(await new KvSemaphore(Root, _name, permits).AcquireAsync(Long));
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: typeof(LeaseRevokeRequest));
+        var waiting = new KvSemaphore(client, _name, permits).AcquireAsync(Long with { Wait = Pause / 2 });
+        foreach (var other in others)
+            await Patiently.UntilAsync(
+                async () => (await Root.Locks.DescribeAsync(other.Name)).WaitingCount == 1, "the client waits");
+
+        await others[0].ReleaseAsync();
+
         AssertHeld((await waiting.WaitAsync(Patiently.Limit)).SafeFor);
     }
 
@@ -85,9 +107,71 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         _clock.ExpiresLeases = expiresLeases;
         await using var client = Connect(pausedAfter: typeof(TransactionRequest));
 
-        var job = await new KvWorkQueue(Decorator.Of(client), _name).TryTakeAsync(Long);
+        var job = await new KvWorkQueue(Decorator.Of<IKvClient>(client), _name).TryTakeAsync(Long);
 
         AssertHeld(Assert.IsType<KvWorkItem>(job).SafeFor);
+    }
+
+    [Theory, MemberData(nameof(RepeatedLosses))]
+    public async Task A_take_without_a_time_limit_outlasts_many_lost_leases(bool isDecorated, int losses)
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.PausesMax = losses;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        var queue = new KvWorkQueue(isDecorated ? Decorator.Of<IKvClient>(client) : client, _name);
+
+        var job = await queue.TakeAsync(Long).WaitAsync(Patiently.Limit);
+
+        AssertHeld(job.SafeFor);
+        Assert.Equal((losses, 1), (_clock.Pauses, job.Attempt));
+    }
+
+    [Theory, MemberData(nameof(RepeatedLosses))]
+    public async Task A_scheduler_without_a_time_limit_outlasts_many_lost_leases(bool isDecorated, int losses)
+    {
+        await new KvScheduler(Root, _name).ScheduleAsync("job", KvSchedule.Once(DateTimeOffset.UnixEpoch));
+        _clock.PausesMax = losses;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        var scheduler = new KvScheduler(isDecorated ? Decorator.Of<IKvClient>(client) : client, _name);
+
+        var run = await scheduler.TakeAsync(Long).WaitAsync(Patiently.Limit);
+
+        Assert.Equal((losses, 1), (_clock.Pauses, run.Attempt));
+    }
+
+    [Fact]
+    public async Task TryTake_through_a_decorator_fails_if_every_lease_is_lost()
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.PausesMax = 20;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        await Assert.ThrowsAsync<KvTimeoutException>(
+            () => new KvWorkQueue(Decorator.Of<IKvClient>(client), _name).TryTakeAsync(Long));
+        Assert.Equal(KvLocks.LossesMax, _clock.Pauses);
+    }
+
+    [Fact]
+    public async Task A_lost_fake_lock_revokes_no_lease_of_the_cluster()
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        await using var client = Connect(pausedAfter: null);
+        var queue = new KvWorkQueue(Decorator.WithLocks(client, new LostLocks()), _name);
+
+        await Assert.ThrowsAsync<KvTimeoutException>(() => queue.TryTakeAsync(Long));
+
+        Assert.DoesNotContain(_sent, request => request is LeaseRevokeRequest or ReleaseLockRequest);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_generator_does_not_report_its_own_lost_leases_as_other_generators(bool isDecorated)
+    {
+        _clock.PausesMax = 20;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        await using var ids =
+            new KvUniqueIds(isDecorated ? Decorator.Of<IKvClient>(client) : client, _name, workers: 1, Long);
+
+        await Assert.ThrowsAsync<KvTimeoutException>(async () => await ids.NextAsync());
     }
 
     [Fact]
@@ -185,22 +269,20 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     private KvClient Connect(Type? pausedAfter) => new([Endpoint],
         new KvClientOptions { Timeout = Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary },
-        address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter)));
+        address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter, _sent)));
 
-    /// <summary>An application's own implementation of the client, which forwards every call.</summary>
-    public class Decorator : DispatchProxy
+    /// <summary>An application's fake, whose locks are lost from the start.</summary>
+    private sealed class LostLocks : IKvLocks
     {
-        private IKvClient? _inner;
+        public Task<KvLock> AcquireAsync(string name, KvLockOptions? options = null,
+            CancellationToken cancellationToken = default) =>
+            Task.FromResult(new KvLock(name, 1, lost: new(canceled: true)));
 
-        public static IKvClient Of(IKvClient inner)
-        {
-            var proxy = Create<IKvClient, Decorator>();
-            ((Decorator)proxy)._inner = inner;
-            return proxy;
-        }
+        public async Task<KvLock?> TryAcquireAsync(string name, KvLockOptions? options = null,
+            CancellationToken cancellationToken = default) => await AcquireAsync(name, options, cancellationToken);
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            targetMethod!.Invoke(_inner, args);
+        public Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
+            CancellationToken cancellationToken = default) => throw new NotSupportedException();
     }
 
     /// <summary>By default, jumps without firing a timer, as a process sees it directly after a pause.</summary>
@@ -239,12 +321,13 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
             base.GetTimestamp() + (Pauses * (long)Pause.TotalSeconds * TimestampFrequency);
     }
 
-    private sealed class Pauser(PausedClock clock, Type? requestType) : Interceptor
+    private sealed class Pauser(PausedClock clock, Type? requestType, ConcurrentQueue<object> sent) : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
+            sent.Enqueue(request);
             var call = continuation(request, context);
             return new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
 

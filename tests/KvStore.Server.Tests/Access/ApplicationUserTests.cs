@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Client;
 using KvStore.Client.Recipes;
@@ -113,25 +112,5 @@ public sealed class ApplicationUserTests(UserCluster cluster) : IClassFixture<Us
 
         string Refusal(KvClientOptions options) =>
             Assert.Throws<KvInvalidArgumentException>(() => KvClient.Create(address, options)).Message;
-    }
-
-    /// <summary>An application's own implementation of an interface, which forwards every call.</summary>
-    public class Decorator : DispatchProxy
-    {
-        private object _inner = null!;
-
-        public static T Of<T>(T inner) where T : class
-        {
-            var proxy = Create<T, Decorator>();
-            ((Decorator)(object)proxy)._inner = inner;
-            return proxy;
-        }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            targetMethod!.Invoke(_inner, args) switch
-            {
-                Client.Locks.IKvLocks locks => Of(locks),
-                var result => result,
-            };
     }
 }

@@ -181,11 +181,11 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         // The client may have been disposed if its last caller was cancelled.
         if (Waiting() is not { Count: > 0 } waiting) return;
 
-        await Task.WhenAll(lost.Select(_locks.ReleaseLostAsync)).ConfigureAwait(false);
+        await Task.WhenAll(lost.Select(held => held.ReleaseLostAsync())).ConfigureAwait(false);
 
         foreach (var request in waiting)
         {
-            request.Losses++;
+            request.Losses += lost.Max(held => held.Attempts);
             if (request.Losses >= KvLocks.LossesMax && request.TimeLeft <= TimeSpan.Zero)
                 request.TrySetException(KvLocks.TooManyLosses(lockName));
         }

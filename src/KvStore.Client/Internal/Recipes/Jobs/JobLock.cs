@@ -1,3 +1,4 @@
+using KvStore.Client.Internal.Locks;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
 
@@ -19,23 +20,45 @@ internal sealed class JobLock
     private readonly Func<CancellationToken> _lost;
     private readonly Func<TimeSpan> _safeFor;
     private readonly Func<JobReleaseReason, Task> _release;
+    private readonly Func<Task> _releaseLost;
     private volatile bool _isFenceShared;
     private int _isReleased;
 
-    public JobLock(KvLock held) =>
-        (_fence, Lease, _lost, _safeFor, _release) =
-            (held.Fence, held.Lease, () => held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
+    public JobLock(KvLock held)
+    {
+        _fence = held.Fence;
+        Lease = held.Lease;
+        _lost = () => held.Lost;
+        _safeFor = () => held.SafeFor;
+        _release = _ => held.DisposeAsync().AsTask();
+        _releaseLost = () => held.ReleaseLostAsync(CancellationToken.None);
+    }
 
-    public JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release) =>
-        (_fence, Lease, _lost, _safeFor, _release) = (fence, lease.Id, () => lease.Lost, () => lease.SafeFor, release);
+    public JobLock(KvFence fence, KvLease lease, LockCalls calls, Func<JobReleaseReason, Task> release)
+    {
+        _fence = fence;
+        Lease = lease.Id;
+        _lost = () => lease.Lost;
+        _safeFor = () => lease.SafeFor;
+        _release = release;
 
-    private JobLock() =>
-        (_lost, _safeFor, _release) = (() => new(canceled: true), () => TimeSpan.Zero, _ => Task.CompletedTask);
+        // The shared lease is not revoked, because other workers may not have noticed its loss yet.
+        _releaseLost = () => calls.ReleaseAsync(fence.Lock, fence.Token, CancellationToken.None);
+    }
+
+    private JobLock()
+    {
+        _lost = () => new(canceled: true);
+        _safeFor = () => TimeSpan.Zero;
+        _release = _ => Task.CompletedTask;
+        _releaseLost = () => Task.CompletedTask;
+    }
 
     /// <summary>Returns a lock that was lost during its acquisition. It has no token, and needs no release.</summary>
-    public static JobLock AlreadyLost() => new();
+    public static JobLock AlreadyLost(int attempts) => new() { Attempts = attempts };
 
-    public string FullName => _fence.Lock;
+    /// <summary>How many attempts the acquisition is known to have made.</summary>
+    public int Attempts { get; private init; } = 1;
 
     public ulong Token => _fence.Token;
 
@@ -102,4 +125,7 @@ internal sealed class JobLock
     /// </summary>
     public Task ReleaseAsync(JobReleaseReason end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
         : _release(end == JobReleaseReason.Deleted && _isFenceShared ? JobReleaseReason.Kept : end);
+
+    /// <inheritdoc cref="KvLock.ReleaseLostAsync"/>
+    public Task ReleaseLostAsync() => _releaseLost();
 }

@@ -76,22 +76,6 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         }
     }
 
-    /// <summary>
-    /// Releases a lock that was lost before its job was delivered. The usual release skips the lock of a lost lease,
-    /// but the cluster may still have that lease, and would then refuse the next attempt.
-    /// </summary>
-    public async Task ReleaseLostAsync(JobLock lost)
-    {
-        if (lost.Token == 0) return;
-
-        // The lease is not revoked if it may be shared, because other workers may not have noticed its loss yet.
-        if (client is KvClient own)
-            await new LockCalls(own).ReleaseAsync(lost.FullName, lost.Token, CancellationToken.None)
-                .ConfigureAwait(false);
-        else
-            await RevokeAloneAsync(lost).ConfigureAwait(false);
-    }
-
     /// <summary>Renews the leases now, and returns whether one of them turned out to be revoked.</summary>
     public async Task<bool> FindRevokedAsync()
     {
@@ -148,18 +132,17 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         }
     }
 
-    private async Task<JobLock?> AcquireAloneAsync(string name) =>
-        await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false) is { } held ? new JobLock(held) : null;
-
-    private async Task RevokeAloneAsync(JobLock lost)
+    private async Task<JobLock?> AcquireAloneAsync(string name)
     {
         try
         {
-            await client.Leases.RevokeAsync(lost.Lease).ConfigureAwait(false);
+            var held = await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false);
+            return held is null ? null : new JobLock(held);
         }
-        catch (KvLeaseNotFoundException e)
+        catch (KvTimeoutException e) when (e.IsLeaseLoss)
         {
-            Log.RecipeRetry(_environment.Log, lost.FullName, e.Message);
+            // Only the dispatcher knows whether a worker has time for further attempts.
+            return JobLock.AlreadyLost(KvLocks.LossesMax);
         }
     }
 
@@ -169,7 +152,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         var (held, isLost) = await own.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
             () => TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
 
-        if (isLost) return JobLock.AlreadyLost();
+        if (isLost) return JobLock.AlreadyLost(attempts: 1);
         return held is null ? null : new JobLock(held);
     }
 
@@ -207,7 +190,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
             token = await shared.Calls.AcquireAsync(shared.FullName(name), shared.Lease.Id, options.Value,
                 TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
             return token == 0 ? null
-                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease,
+                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease, shared.Calls,
                     end => ReleaseAsync(shared, name, token, end));
         }
         catch
