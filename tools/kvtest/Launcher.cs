@@ -50,9 +50,7 @@ internal sealed class Launcher : IDisposable
             ["bash", "-c", "LC_ALL=C TIMEFORMAT=%3U; time timeout 1 nice -n 10 sh -c 'while :; do :; done'"]);
         MachineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
             || cpuSeconds < 0.25;
-        if (!MachineIsBusy) return;
-        Console.WriteLine("The machine is busy, so all parts run at the same priority.");
-        Environment.SetEnvironmentVariable("KV_LOAD_NICENESS", "3");
+        if (MachineIsBusy) Console.WriteLine("The machine is busy, so all parts run at the same priority.");
     }
 
     /// <exception cref="OperationCanceledException">The run was interrupted. The command is not running.</exception>

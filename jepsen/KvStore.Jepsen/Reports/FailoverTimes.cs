@@ -10,7 +10,8 @@ namespace KvStore.Jepsen.Reports;
 /// <param name="Times">The failover times in ascending order.</param>
 internal sealed record FailoverTimes(IReadOnlyList<TimeSpan> Times)
 {
-    private static readonly string[] Reads = ["get", "read", "run-read", "snapshot", "audit"];
+    private static readonly string[] Reads =
+        ["get", "read", "run-read", "snapshot", "audit", "export", "restore", "full-restore"];
 
     public static FailoverTimes None { get; } = new([]);
 

@@ -61,7 +61,8 @@ internal sealed class RestoreWorkload(IWorkload load, Func<IKvReader, string, Ta
         return true;
     }
 
-    public Task CleanUpAsync() => _backups?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public Task CleanUpAsync() =>
+        Task.WhenAll(load.CleanUpAsync(), _backups?.DisposeAsync().AsTask() ?? Task.CompletedTask);
 
     /// <summary>
     /// Restores a backup under a new prefix and records its state. The cluster has been healed by now, so a failed

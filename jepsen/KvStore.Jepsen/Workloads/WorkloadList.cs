@@ -61,8 +61,8 @@ internal static class WorkloadList
         {
             CallsWaitForOthers = true,
         },
-        new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
-            () => new RestoreWorkload(new CrossBankWorkload(),
+        new("bank-restore", "cross-bank with exports and restores of full and continuous backups, which are audited",
+            () => new RestoreWorkload(new BankExportWorkload(),
                 (reader, prefix) => Bank.ScanAsync(reader, [KvRange.Prefix(prefix)])), BankHistory.Judge),
         new("bank-standby", "cross-bank with a standby, which is promoted by force and audited",
             () => new StandbyWorkload(StandbyWorkload.Takeover.Forced), BankHistory.Judge),

@@ -27,6 +27,8 @@ public sealed class AcrossRangesHistoryTests : IDisposable
     [InlineData("audit", 0, 90, 110, "[1]", "contains the transfer in line 1, which was called later")]
     [InlineData("audit", 40, 83, 117, "[1,2]", "contains the transfer in line 2, which was reported to have no effect")]
     [InlineData("audit", 40, 80, 120, "[1]", "has 80 in account 0, but its receipts add up to 90")]
+    [InlineData("export", 40, 90, 100, "[1]", "the export in line 4 has the total 1590 instead of 1600")]
+    [InlineData("export", 40, 100, 100, "[]", "lacks the transfer in line 1, which was acknowledged earlier")]
     [InlineData("audit", 40, 90, 110, "[1,9]", "has a receipt of the unknown transfer 9")]
     public void A_read_of_the_bank_must_match_the_transfers(string op, long call, long first, long second,
         string receipts, string finding)
@@ -43,6 +45,16 @@ public sealed class AcrossRangesHistoryTests : IDisposable
     public void A_restore_is_judged_at_its_recovery_point(string period, string finding) =>
         Assert.StartsWith(finding,
             Check("bank-restore", [.. Transfers(), Answered("restore", period, State(100, 100, "[]"), 900)]));
+
+    [Fact]
+    public void An_export_must_not_repeat_a_key()
+    {
+        const string Line = """{"key":"a/account/0","value":"90"}""";
+
+        var error = Assert.Throws<InvalidOperationException>(() => Bank.DescribeExport($"{Line}\n{Line}\n"));
+
+        Assert.Equal("an export repeats the key a/account/0", error.Message);
+    }
 
     [Fact]
     public void A_bank_without_a_committed_transfer_is_no_pass() =>

@@ -34,14 +34,32 @@ internal static class Bank
     }
 
     /// <summary>Formats the state for <see cref="BankHistory"/>. The balance of a missing account is null.</summary>
-    public static JsonNode Describe(IEnumerable<KvEntry> entries)
+    public static JsonNode Describe(IEnumerable<KvEntry> entries) =>
+        Describe(entries.Select(entry => (entry.KeyText, entry.ValueText)));
+
+    /// <summary>Formats the state in the output of <c>kvctl export</c>.</summary>
+    /// <exception cref="InvalidOperationException">The export repeats a key.</exception>
+    public static JsonNode DescribeExport(string lines)
+    {
+        Dictionary<string, string> values = [];
+        foreach (var line in lines.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var entry = JsonNode.Parse(line)!;
+            if (!values.TryAdd((string)entry["key"]!, (string)entry["value"]!))
+                throw new InvalidOperationException($"an export repeats the key {entry["key"]}");
+        }
+
+        return Describe(values.Select(entry => (entry.Key, entry.Value)));
+    }
+
+    private static JsonObject Describe(IEnumerable<(string Key, string Value)> entries)
     {
         var (balances, receipts) = (new JsonArray(new JsonNode?[Accounts]), new JsonArray());
-        foreach (var entry in entries)
+        foreach (var (key, value) in entries)
         {
-            var parts = entry.KeyText.Split('/');
+            var parts = key.Split('/');
             if (parts[^2] == "receipt") receipts.Add(Number(parts[^1]));
-            else if (parts[^2] == "account") balances[(int)Number(parts[^1])] = Number(entry.ValueText);
+            else if (parts[^2] == "account") balances[(int)Number(parts[^1])] = Number(value);
         }
 
         return new JsonObject { ["balances"] = balances, ["receipts"] = receipts };

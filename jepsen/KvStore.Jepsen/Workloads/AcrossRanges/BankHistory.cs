@@ -5,14 +5,16 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Checks bank histories. Every read must show the exact total and no negative balance. In an audit or a restored
-/// backup, the balances must also equal the deposits plus exactly one application of each receipt. The receipts must
-/// include every transfer that was acknowledged before the read, and none that was refused or started after it.
+/// Checks bank histories. Every read must show the exact total and no negative balance. In an audit, an export or a
+/// restored backup, the balances must also equal the deposits plus exactly one application of each receipt. The
+/// receipts must include every transfer that was acknowledged before the read, and none that was refused or started
+/// after it.
 /// </summary>
 internal sealed class BankHistory
 {
     public const string Transfer = "transfer", Read = "read", RunRead = "run-read", Snapshot = "snapshot";
     public const string Audit = "audit", Restore = RestoreWorkload.Restore, FullRestore = RestoreWorkload.FullRestore;
+    public const string Export = "export";
 
     private readonly Dictionary<int, (Transfer Request, Entry Entry)> _transfers = [];
 
@@ -23,7 +25,7 @@ internal sealed class BankHistory
         var entries = HistoryFile.Read(file);
         foreach (var entry in entries.Where(e => e.Op == Transfer)) HistoryFile.Interpret(file, entry, history.Add);
         var reads = entries.Where(e => e.Outcome == Outcome.Completed
-            && e.Op is Read or RunRead or Snapshot or Audit or Restore or FullRestore).ToList();
+            && e.Op is Read or RunRead or Snapshot or Audit or Export or Restore or FullRestore).ToList();
         foreach (var read in reads)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -64,7 +66,7 @@ internal sealed class BankHistory
         if (balances.Sum() != Bank.Accounts * Bank.Deposit)
             return $"has the total {balances.Sum()} instead of {Bank.Accounts * Bank.Deposit}: {array.ToJsonString()}";
         if (balances.Min() < 0) return $"has a negative balance: {array.ToJsonString()}";
-        return read.Op is Audit or Restore or FullRestore ? FindFaultInReceipts(read, balances) : null;
+        return read.Op is Audit or Export or Restore or FullRestore ? FindFaultInReceipts(read, balances) : null;
     }
 
     private string? FindFaultInReceipts(Entry read, List<long?> balances)
@@ -72,7 +74,7 @@ internal sealed class BankHistory
         var receipts = (read.Out!["receipts"] as JsonArray ?? throw new FormatException("expected receipts"))
             .Select(id => (int?)id ?? throw new FormatException("expected the id of a transfer")).ToHashSet();
         // Determine the period in which the observed state must have existed. For a read, that is the duration of the
-        // call. A restored backup shows an earlier state, so its period is recorded in the entry's request.
+        // call. An export or a restored backup shows an earlier state, so the entry's request has its period.
         var (from, until) = read.In is JsonArray and [{ } first, { } last]
             ? ((long)first, (long)last) : (read.Call, read.Return);
         var expected = Enumerable.Repeat(Bank.Deposit, Bank.Accounts).ToArray();

@@ -64,16 +64,8 @@ internal sealed class SupervisedCommand : IAsyncDisposable
 
     private Process Start(IEnumerable<string> arguments)
     {
-        var kvctl = Environment.GetEnvironmentVariable("KVSTORE_KVCTL")
-            ?? throw new InvalidOperationException("KVSTORE_KVCTL does not name the kvctl program");
-        // In this directory and without these variables, kvctl finds no profile of the user's own clusters.
-        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", _log, kvctl, .. arguments])
-        {
-            WorkingDirectory = Path.GetDirectoryName(_log),
-        };
-        foreach (var name in start.Environment.Keys.Where(key => key.StartsWith("KVCTL_", StringComparison.Ordinal))
-            .ToList())
-            start.Environment.Remove(name);
-        return Process.Start(start) ?? throw new InvalidOperationException("kvctl could not be started");
+        var start = new ProcessStartInfo("/bin/sh",
+            ["-c", "exec \"$@\" >>\"$0\" 2>&1", _log, KvctlProgram.Path, .. arguments]);
+        return KvctlProgram.StartIsolated(start, Path.GetDirectoryName(_log));
     }
 }
