@@ -94,6 +94,16 @@ public sealed class KvLock : IAsyncDisposable
     /// </summary>
     internal Task ReleaseLostAsync(CancellationToken cancellationToken) => _hold.ReleaseAsync(Fence, cancellationToken);
 
+    /// <summary>
+    /// Disposes a lock that the application has never received, and revokes its lease even if it is lost. Unlike
+    /// <see cref="ReleaseLostAsync"/>, it does not throw if the cluster is unreachable.
+    /// </summary>
+    internal async Task DiscardAsync()
+    {
+        await DisposeAsync().ConfigureAwait(false);
+        await _hold.RevokeIfLostAsync(Fence).ConfigureAwait(false);
+    }
+
     /// <summary>Revokes the lease, which also releases the lock.</summary>
     private async Task GiveUpLeaseAsync()
     {

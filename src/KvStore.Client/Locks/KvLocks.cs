@@ -158,15 +158,15 @@ public sealed class KvLocks : IKvLocks
         finally
         {
             if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
+            if (held is null && cancellationToken.IsCancellationRequested)
+                await RevokeIfLostAsync(lease, name).ConfigureAwait(false);
         }
 
         async Task<(KvLock? Held, bool IsLost)> ReportLossAsync()
         {
             // The cluster expires a lease later than this client does, and disposal does not revoke a lost lease. Its
-            // lock could outlast a limited wait.
-            if (waitLeft() is not null)
-                await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
-
+            // lock could outlast a wait that is limited or cancelled.
+            await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
             return (null, IsLost: true);
         }
     }
@@ -181,6 +181,25 @@ public sealed class KvLocks : IKvLocks
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
     internal Task GiveUpLeaseAsync(KvLease lease, string name) =>
         new RecipeEnvironment(_client).GiveUpLeaseAsync(lease, name);
+
+    /// <summary>
+    /// Revokes a lost lease, or leaves it to expire if the cluster is unreachable. The attempt is short, because an
+    /// outage is the usual cause of a loss, and must not delay a cancelled caller for the whole timeout.
+    /// </summary>
+    internal async Task RevokeIfLostAsync(KvLease lease, string name)
+    {
+        if (!lease.HasEnded) return;
+
+        using var limit = new CancellationTokenSource(_client.Options.Timeout / 10, _client.Options.TimeProvider);
+        try
+        {
+            await _client.Leases.RevokeIfThereAsync(lease.Id, limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
+        {
+            Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
+        }
+    }
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -86,15 +86,11 @@ public sealed class KvSemaphore
             return permit;
         for (var attempt = 1; ; attempt++)
         {
-            List<KvLock> disposed = [];
-            permit = await WaitInQueueAsync(options, started, disposed, cancellationToken).ConfigureAwait(false);
+            permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
 
-            // Disposal would leave the permit to a lost lease that the cluster may still have.
-            await permit.ReleaseAsync(cancellationToken).ConfigureAwait(false);
-            await Task.WhenAll(disposed.Select(held => held.ReleaseLostAsync(cancellationToken))).ConfigureAwait(false);
-
+            await permit.DiscardAsync().ConfigureAwait(false);
             if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
                 throw KvLocks.TooManyLosses(permit.Name);
         }
@@ -178,23 +174,26 @@ public sealed class KvSemaphore
         }
     }
 
-    /// <summary>Waits for a permit. Adds the other locks that it has acquired to <paramref name="disposed"/>.</summary>
-    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started, List<KvLock> disposed,
+    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started,
         CancellationToken cancellationToken)
     {
         // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
         // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
-        await using var gate =
+        var gate =
             await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
-        disposed.Add(gate);
-
-        return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
-            ?? await FirstAsync(Left(options, started), disposed, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
+                ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            await gate.DiscardAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>
-    private async Task<KvLock> FirstAsync(KvLockOptions options, List<KvLock> disposed,
-        CancellationToken cancellationToken)
+    private async Task<KvLock> FirstAsync(KvLockOptions options, CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var waiting = Enumerable.Range(0, Permits).Select(async slot =>
@@ -217,8 +216,7 @@ public sealed class KvSemaphore
             if (!other.IsCompletedSuccessfully) continue;
 
             var surplus = await other.ConfigureAwait(false);
-            await surplus.DisposeAsync().ConfigureAwait(false);
-            disposed.Add(surplus);
+            await surplus.DiscardAsync().ConfigureAwait(false);
         }
         return await first.ConfigureAwait(false);
     }

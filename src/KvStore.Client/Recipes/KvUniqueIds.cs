@@ -168,9 +168,9 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     private async Task TakeWorkerAsync(CancellationToken cancellationToken)
     {
-        // Disposal would leave the number to a lost lease that the cluster may still have, and no other may be free.
-        if (TakeHeld() is { } lost) await lost.ReleaseAsync(cancellationToken).ConfigureAwait(false);
+        await ReleaseLostWorkerAsync(cancellationToken).ConfigureAwait(false);
 
+        KvTimeoutException? loss = null;
         var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
@@ -181,8 +181,10 @@ public sealed class KvUniqueIds : IAsyncDisposable
             // A number that was just lost or released becomes available once all groups reject the previous holder's
             // fencing token.
             var wait = number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
-            if (await ClaimAsync(NameOf(worker), wait, cancellationToken).ConfigureAwait(false) is not { } held)
-                continue;
+            var (held, lost) = await ClaimAsync(NameOf(worker), wait, cancellationToken).ConfigureAwait(false);
+            loss ??= lost;
+            if (held is null) continue;
+
             // Discard the timestamps that were reserved for the previous worker number.
             lock (_gate)
             {
@@ -191,32 +193,55 @@ public sealed class KvUniqueIds : IAsyncDisposable
             }
             return;
         }
+
+        if (loss is not null) throw loss;
         throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
     }
 
-    /// <summary>
-    /// Acquires the lock of a worker number. Returns null if another generator still holds it after the wait.
-    /// </summary>
-    private async Task<KvLock?> ClaimAsync(string name, TimeSpan wait, CancellationToken cancellationToken)
+    /// <summary>Acquires the lock of a worker number.</summary>
+    /// <returns>The lock, or null. A loss means that the number was free, but that its leases kept expiring.</returns>
+    private async Task<(KvLock? Held, KvTimeoutException? Loss)> ClaimAsync(string name, TimeSpan wait,
+        CancellationToken cancellationToken)
     {
         if (_client.Locks is KvLocks locks)
-            return await locks.ClaimAsync(name, _lockOptions, wait, cancellationToken).ConfigureAwait(false);
+            return (await locks.ClaimAsync(name, _lockOptions, wait, cancellationToken).ConfigureAwait(false), null);
+
         try
         {
-            return await _client.Locks.AcquireAsync(name, _lockOptions with { Wait = wait }, cancellationToken)
-                .ConfigureAwait(false);
+            var options = _lockOptions with { Wait = wait };
+            return (await _client.Locks.AcquireAsync(name, options, cancellationToken).ConfigureAwait(false), null);
         }
-        catch (KvTimeoutException e) when (!e.IsLeaseLoss)
+        catch (KvTimeoutException e)
         {
-            // Treat the lock as held by another generator. The lock API throws the same exception whether the lock
-            // stays held or the cluster does not respond, so only the loss of this generator's leases is reported.
-            return null;
+            // Try the next number. The lock API throws the same exception whether the lock stays held or the cluster
+            // does not respond, so only the loss of this generator's leases is reported.
+            return (null, e.IsLeaseLoss ? e : null);
+        }
+    }
+
+    /// <summary>
+    /// Releases the previous worker number. Disposal would leave it to a lost lease that the cluster may still have,
+    /// and no other number may be free.
+    /// </summary>
+    private async Task ReleaseLostWorkerAsync(CancellationToken cancellationToken)
+    {
+        if (_held is not { } lost) return;
+
+        await lost.DisposeAsync().ConfigureAwait(false);
+        try
+        {
+            await lost.ReleaseLostAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            // The next call repeats a release that was cancelled.
+            if (!cancellationToken.IsCancellationRequested) TakeHeld();
         }
     }
 
     private async Task ReleaseLockAsync()
     {
-        if (TakeHeld() is { } held) await held.DisposeAsync().ConfigureAwait(false);
+        if (TakeHeld() is { } held) await held.DiscardAsync().ConfigureAwait(false);
     }
 
     private KvLock? TakeHeld()

@@ -19,6 +19,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     private readonly string _name = $"p{Guid.NewGuid():N}";
     private readonly PausedClock _clock = new();
     private readonly ConcurrentQueue<object> _sent = new();
+    private Action<object>? _sending;
 
     public static IEnumerable<object[]> LossesOfJobs =>
         from pausedAfter in new[] { typeof(AcquireLockRequest), typeof(TransactionRequest) }
@@ -174,6 +175,108 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         await Assert.ThrowsAsync<KvTimeoutException>(async () => await ids.NextAsync());
     }
 
+    [Theory, InlineData(1), InlineData(2), InlineData(5)]
+    public async Task A_generator_tries_the_other_numbers_after_losses_through_a_decorator(int lostNumbers)
+    {
+        _clock.PausesMax = lostNumbers * KvLocks.LossesMax;
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        await using var ids = new KvUniqueIds(Decorator.Of<IKvClient>(client), _name, lostNumbers + 1, Long);
+
+        await ids.NextAsync();
+
+        Assert.Equal(_clock.PausesMax, _clock.Pauses);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task The_only_worker_number_is_available_after_a_cancelled_release(bool isReplaced)
+    {
+        using var abandoned = new CancellationTokenSource();
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: null);
+        await using var ids = new KvUniqueIds(client, _name, workers: 1, Long);
+        await using var replacement = new KvUniqueIds(Root, _name, workers: 1, Long);
+        var before = await ids.NextAsync();
+
+        _clock.Jump();
+        _sending = _ => abandoned.Cancel();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await ids.NextAsync(abandoned.Token));
+        if (isReplaced) await ids.DisposeAsync();
+
+        Assert.True(await (isReplaced ? replacement : ids).NextAsync() > before);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task An_acquisition_is_cancelled_even_if_its_lost_lease_cannot_be_revoked(bool isDisposed)
+    {
+        using var abandoned = new CancellationTokenSource();
+        (_clock.ExpiresLeases, _clock.Paused) = (true, abandoned.Cancel);
+        var revoking = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _sending = request =>
+        {
+            if (request is not LeaseRevokeRequest) return;
+            revoking.TrySetResult();
+            throw new RpcException(new Status(StatusCode.Unavailable, "The node is unreachable."));
+        };
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        var acquiring = client.Locks.AcquireAsync(_name, Long, abandoned.Token).WaitAsync(Patiently.Limit / 2);
+        await revoking.Task.WaitAsync(Patiently.Limit);
+        if (isDisposed) await client.DisposeAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_cancelled_acquisition_releases_its_lost_lock(bool isCancelledInRetry)
+    {
+        using var abandoned = new CancellationTokenSource();
+        (_clock.ExpiresLeases, _clock.Paused) = (true, isCancelledInRetry ? null : abandoned.Cancel);
+        _sending = request =>
+        {
+            if (request is LeaseGrantRequest && _clock.HasPaused) abandoned.Cancel();
+        };
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => client.Locks.AcquireAsync(_name, Long, abandoned.Token));
+
+        Assert.Null((await Root.Locks.DescribeAsync(_name)).Holder);
+    }
+
+    [Theory, MemberData(nameof(LossesOfJobs))]
+    public async Task A_cancelled_take_releases_its_lost_lock(Type pausedAfter, KvLockRenewal renewal,
+        bool expiresLeases)
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        using var abandoned = new CancellationTokenSource();
+        (_clock.ExpiresLeases, _clock.Paused) = (expiresLeases, abandoned.Cancel);
+        await using var client = Connect(pausedAfter);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => new KvWorkQueue(client, _name).TakeAsync(Long with { Renewal = renewal }, abandoned.Token));
+
+        AssertHeld(Assert.IsType<KvWorkItem>(await new KvWorkQueue(Root, _name).TryTakeAsync(Long)).SafeFor);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_semaphore_releases_a_gate_that_was_lost_during_its_wait(bool isCancelled)
+    {
+        var other = await new KvSemaphore(Root, _name, 1).AcquireAsync(Long);
+        using var abandoned = new CancellationTokenSource();
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: null);
+        var waiting = new KvSemaphore(client, _name, 1).AcquireAsync(Long, abandoned.Token);
+        await Patiently.UntilAsync(
+            async () => (await Root.Locks.DescribeAsync(other.Name)).WaitingCount == 1, "the client waits");
+
+        _clock.Jump();
+        await (isCancelled ? abandoned.CancelAsync() : other.ReleaseAsync());
+        await Task.WhenAny(waiting).WaitAsync(Patiently.Limit);
+
+        Assert.Equal(isCancelled ? TaskStatus.Canceled : TaskStatus.RanToCompletion, waiting.Status);
+        Assert.Null((await Root.Locks.DescribeAsync($"semaphore/{_name}/gate")).Holder);
+    }
+
     [Fact]
     public async Task TryAcquire_is_not_refused_because_of_its_own_lost_lease()
     {
@@ -269,7 +372,13 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     private KvClient Connect(Type? pausedAfter) => new([Endpoint],
         new KvClientOptions { Timeout = Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary },
-        address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter, _sent)));
+        address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter, OnSending)));
+
+    private void OnSending(object request)
+    {
+        _sent.Enqueue(request);
+        _sending?.Invoke(request);
+    }
 
     /// <summary>An application's fake, whose locks are lost from the start.</summary>
     private sealed class LostLocks : IKvLocks
@@ -321,13 +430,13 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
             base.GetTimestamp() + (Pauses * (long)Pause.TotalSeconds * TimestampFrequency);
     }
 
-    private sealed class Pauser(PausedClock clock, Type? requestType, ConcurrentQueue<object> sent) : Interceptor
+    private sealed class Pauser(PausedClock clock, Type? requestType, Action<object> sending) : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
-            sent.Enqueue(request);
+            sending(request);
             var call = continuation(request, context);
             return new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
 

@@ -18,4 +18,6 @@ internal sealed class FakeLock(CancellationToken lost, Action? released) : ILock
         released?.Invoke();
         return Task.CompletedTask;
     }
+
+    public Task RevokeIfLostAsync(KvFence fence) => Task.CompletedTask;
 }

@@ -170,22 +170,17 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
             }
 
             var lost = await ClaimForWaitingAsync(candidates).ConfigureAwait(false);
-            if (lost.Count > 0) await RecoverFromLossAsync(lost, candidates[0].LockName).ConfigureAwait(false);
+            if (lost.Count > 0) CountLosses(lost.Max(held => held.Attempts), candidates[0].LockName);
         }
         return true;
     }
 
-    /// <summary>Releases lost locks, and fails the callers that have had too many losses and no time left.</summary>
-    private async Task RecoverFromLossAsync(List<JobLock> lost, string lockName)
+    /// <summary>Fails the callers that have had too many losses and have no time left.</summary>
+    private void CountLosses(int losses, string lockName)
     {
-        // The client may have been disposed if its last caller was cancelled.
-        if (Waiting() is not { Count: > 0 } waiting) return;
-
-        await Task.WhenAll(lost.Select(held => held.ReleaseLostAsync())).ConfigureAwait(false);
-
-        foreach (var request in waiting)
+        foreach (var request in Waiting())
         {
-            request.Losses += lost.Max(held => held.Attempts);
+            request.Losses += losses;
             if (request.Losses >= KvLocks.LossesMax && request.TimeLeft <= TimeSpan.Zero)
                 request.TrySetException(KvLocks.TooManyLosses(lockName));
         }
@@ -199,7 +194,11 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         try
         {
             // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
-            return Waiting().Count > 0 ? await ClaimAsync(candidates).ConfigureAwait(false) : [];
+            if (Waiting().Count == 0) return [];
+
+            var lost = await ClaimAsync(candidates).ConfigureAwait(false);
+            await Task.WhenAll(lost.Select(held => held.ReleaseLostAsync())).ConfigureAwait(false);
+            return lost;
         }
         finally
         {
