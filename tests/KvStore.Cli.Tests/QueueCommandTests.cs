@@ -51,14 +51,19 @@ public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNod
         var hourAgo = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await client.PutAsync($"queue/aged/jobs.waiting/{hourAgo:D20}/0/late", "job");
 
-        await Patiently.UntilAsync(async () =>
-            (long?)JsonNode.Parse((await RunAsync("show aged -o json")).Output)!["age_seconds"] >= 3600, "measured");
+        // The first measurement that finds the late job may have counted the other jobs before the take.
+        await Patiently.UntilAsync(async () => await AgeAsync() >= 3600, "measured");
+        var firstAge = await AgeAsync();
+        await Patiently.UntilAsync(async () => await AgeAsync() > firstAge, "measured again");
 
         using var http = new HttpClient();
         var metrics = await http.GetStringAsync(new Uri($"http://{node.Options.HttpAddress}/metrics"));
         foreach (var (state, count) in ((string, int)[])[("running", 1), ("delayed", 0), ("dead", 1)])
             Assert.Contains($"kvstore_queue_jobs{{keyspace=\"default\",queue=\"aged\",state=\"{state}\"}} {count}\n",
                 metrics, StringComparison.Ordinal);
+
+        async Task<long?> AgeAsync() =>
+            (long?)JsonNode.Parse((await RunAsync("show aged -o json")).Output)!["age_seconds"];
     }
 
     [Fact]

@@ -40,7 +40,7 @@ internal sealed partial class QueueMetrics(KvNode node, ITimeSource time, ILogge
             description: "Jobs in the ranges that this node leads, by keyspace, queue and state: ready (without the "
                 + $"running ones), running, delayed or dead. A node reports its first {QueuesMax} queues, and none "
                 + "under a key prefix. The job of a crashed worker counts as running if the node has no replica of the "
-                + "locks. Investigate if the dead jobs increase.");
+                + "locks. The jobs are counted every 5 to 60 s. Investigate if the dead jobs increase.");
         meter.CreateObservableGauge(QueueAges.Metric, () => _queues.Select(queue => new Measurement<double>(
                 queue.Value.Age.TotalSeconds, new("keyspace", queue.Key.Keyspace), new("queue", queue.Key.Name))),
             description: "Time for which the oldest job has been ready or running, by keyspace and queue. It is a "

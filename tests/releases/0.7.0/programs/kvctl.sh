@@ -31,10 +31,10 @@ soon() { local end=$((SECONDS + 60)); until run "${@:2}"; grep -qxE -- "$1" fact
 row() { local index; index=$(sed -nE "s/^([0-9]+)\.$1=\"?$2\"?\$/\1/p" facts | head -n 1); sed -i -nE "s/^${index:-none}\.//p" facts; }
 any='.*' number='[0-9]+' time='[0-9]{4}-[0-9T:-]+Z'
 web() { call "$1" "$KVCTL_ENDPOINTS/v1/$2" "${@:3}"; }
-# metrics FACT: the facts are the first node's metrics without their labels. It waits for at most a minute, until they have that fact.
+# metrics COUNT LINE: the facts are the first node's metrics without their labels. It waits for at most a minute, until COUNT of its lines match.
 metrics() {
   local end=$((SECONDS + 60))
-  until curl -s --noproxy '*' --max-time 30 "http://127.0.0.1:$((port + 200))/metrics" >page; sed -nE 's/^(kvstore_[a-z_]+)(\{.*\})? /\1=/p' page >facts; grep -qxE "$1" facts || [ $SECONDS -gt $end ]; do sleep 1; done
+  until curl -s --noproxy '*' --max-time 30 "http://127.0.0.1:$((port + 200))/metrics" >page; sed -nE 's/^(kvstore_[a-z_]+)(\{.*\})? /\1=/p' page >facts; [ "$(grep -cxE "$2" page)" = "$1" ] || [ $SECONDS -gt $end ]; do sleep 1; done
 }
 # stored NAME KEY FACT…: the key's value is JSON with these facts.
 stored() { run get "$2"; flatten <out >facts; holds "$1" "${@:3}"; }
@@ -90,7 +90,8 @@ run index verify u/ tag -o json; holds 'index verify: records_left_out' exit=0 r
 
 # Queues and metrics.
 for n in 1 2; do web POST keyspaces/default/queues/mails/jobs -d $n; done; web POST keyspaces/default/queues/mails/take -d '{"ttlMs": 3600000, "waitMs": 50000}'
-metrics 'kvstore_queue_oldest_job_seconds=.+'
+# The node counts the jobs periodically, so its first count of this queue can be older than the take.
+metrics 2 'kvstore_queue_jobs\{.*state="(ready|running)".*\} 1'
 holds 'the new metrics' 'kvstore_queue_oldest_job_seconds=[0-9.Ee-]+' kvstore_queue_jobs=1 kvstore_encryption_enabled=0 kvstore_runtime_info=1 kvstore_cluster_read_only=0 'kvstore_thread_busy_seconds_total=.+'
 grep '^kvstore_queue_jobs{' page | grep 'keyspace="default"' | grep 'queue="mails"' | sed -E 's/.*state="([a-z]+)".* /\1=/' >facts; holds 'the labels of the jobs' ready=1 running=1 delayed=0 dead=0
 run queue list -o json; holds 'queue list: running and age_seconds' exit=0 0.ready=2 0.running=1 '0.age_seconds=([0-9.]+|null)'
