@@ -89,8 +89,8 @@ public sealed class KvLock : IAsyncDisposable
     }
 
     /// <summary>
-    /// Releases a disposed lock before a retry. Disposal does not revoke a lost lease, but the cluster may still have
-    /// that lease, and would then refuse the next attempt.
+    /// Releases a disposed or discarded lock before a retry, and throws if that fails. The cluster may still have the
+    /// lock's lost lease, and would then refuse the next attempt.
     /// </summary>
     internal Task ReleaseLostAsync(CancellationToken cancellationToken) => _hold.ReleaseAsync(Fence, cancellationToken);
 

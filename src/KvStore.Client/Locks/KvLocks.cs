@@ -133,6 +133,7 @@ public sealed class KvLocks : IKvLocks
         var lease = await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
             .ConfigureAwait(false);
         KvLock? held = null;
+        var isRevoked = false;
         try
         {
             using var until = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
@@ -157,16 +158,23 @@ public sealed class KvLocks : IKvLocks
         }
         finally
         {
-            if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
-            if (held is null && cancellationToken.IsCancellationRequested)
-                await RevokeIfLostAsync(lease, name).ConfigureAwait(false);
+            if (held is null)
+            {
+                await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
+                if (!isRevoked) await RevokeIfLostAsync(lease, name).ConfigureAwait(false);
+            }
         }
 
         async Task<(KvLock? Held, bool IsLost)> ReportLossAsync()
         {
-            // The cluster expires a lease later than this client does, and disposal does not revoke a lost lease. Its
-            // lock could outlast a wait that is limited or cancelled.
-            await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
+            // The cluster expires a lease later than this client does, so the lock could outlast a limited wait. If the
+            // revocation fails, the call fails, because a retry would mistake its own lease for another holder.
+            if (waitLeft() is not null)
+            {
+                await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
+                isRevoked = true;
+            }
+
             return (null, IsLost: true);
         }
     }
@@ -182,24 +190,9 @@ public sealed class KvLocks : IKvLocks
     internal Task GiveUpLeaseAsync(KvLease lease, string name) =>
         new RecipeEnvironment(_client).GiveUpLeaseAsync(lease, name);
 
-    /// <summary>
-    /// Revokes a lost lease, or leaves it to expire if the cluster is unreachable. The attempt is short, because an
-    /// outage is the usual cause of a loss, and must not delay a cancelled caller for the whole timeout.
-    /// </summary>
-    internal async Task RevokeIfLostAsync(KvLease lease, string name)
-    {
-        if (!lease.HasEnded) return;
-
-        using var limit = new CancellationTokenSource(_client.Options.Timeout / 10, _client.Options.TimeProvider);
-        try
-        {
-            await _client.Leases.RevokeIfThereAsync(lease.Id, limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
-        {
-            Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
-        }
-    }
+    /// <summary>Revokes a lost lease, or leaves it to expire if the cluster is unreachable.</summary>
+    internal Task RevokeIfLostAsync(KvLease lease, string name) => new RecipeEnvironment(_client)
+        .TryReleaseIfLostAsync(lease, name, limit => _client.Leases.RevokeIfThereAsync(lease.Id, limit));
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

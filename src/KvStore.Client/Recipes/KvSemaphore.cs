@@ -86,11 +86,18 @@ public sealed class KvSemaphore
             return permit;
         for (var attempt = 1; ; attempt++)
         {
-            permit = await WaitInQueueAsync(options, started, cancellationToken).ConfigureAwait(false);
+            List<KvLock> discarded = [];
+            permit = await WaitInQueueAsync(options, started, discarded, cancellationToken).ConfigureAwait(false);
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
 
-            await permit.DiscardAsync().ConfigureAwait(false);
+            await DiscardAsync(permit, discarded).ConfigureAwait(false);
+
+            // If its short revocation has failed, a discarded lock stays held, and could outlast a limited wait.
+            if (options.Wait is not null)
+                await Task.WhenAll(discarded.Select(held => held.ReleaseLostAsync(cancellationToken)))
+                    .ConfigureAwait(false);
+
             if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
                 throw KvLocks.TooManyLosses(permit.Name);
         }
@@ -174,7 +181,8 @@ public sealed class KvSemaphore
         }
     }
 
-    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started,
+    /// <summary>Waits for a permit. Adds the gate and surplus permits to <paramref name="discarded"/>.</summary>
+    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started, List<KvLock> discarded,
         CancellationToken cancellationToken)
     {
         // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
@@ -184,16 +192,17 @@ public sealed class KvSemaphore
         try
         {
             return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
-                ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
+                ?? await FirstAsync(Left(options, started), discarded, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            await gate.DiscardAsync().ConfigureAwait(false);
+            await DiscardAsync(gate, discarded).ConfigureAwait(false);
         }
     }
 
     /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>
-    private async Task<KvLock> FirstAsync(KvLockOptions options, CancellationToken cancellationToken)
+    private async Task<KvLock> FirstAsync(KvLockOptions options, List<KvLock> discarded,
+        CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var waiting = Enumerable.Range(0, Permits).Select(async slot =>
@@ -216,8 +225,14 @@ public sealed class KvSemaphore
             if (!other.IsCompletedSuccessfully) continue;
 
             var surplus = await other.ConfigureAwait(false);
-            await surplus.DiscardAsync().ConfigureAwait(false);
+            await DiscardAsync(surplus, discarded).ConfigureAwait(false);
         }
         return await first.ConfigureAwait(false);
+    }
+
+    private static Task DiscardAsync(KvLock held, List<KvLock> discarded)
+    {
+        discarded.Add(held);
+        return held.DiscardAsync();
     }
 }

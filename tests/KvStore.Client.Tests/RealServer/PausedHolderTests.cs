@@ -27,6 +27,11 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         from expiresLeases in new[] { false, true }
         select new object[] { pausedAfter, renewal, expiresLeases };
 
+    public static IEnumerable<object[]> WorkersOfJobs =>
+        from renewal in new[] { KvLockRenewal.Automatic, KvLockRenewal.None }
+        from isDecorated in new[] { false, true }
+        select new object[] { renewal, isDecorated };
+
     public static IEnumerable<object[]> RepeatedLosses =>
         from isDecorated in new[] { false, true }
         from losses in Enumerable.Range(KvLocks.LossesMax, 8)
@@ -74,6 +79,65 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         await others[0].ReleaseAsync();
 
         AssertHeld((await waiting.WaitAsync(Patiently.Limit)).SafeFor);
+    }
+
+    [Theory, InlineData(1), InlineData(3)]
+    public async Task A_semaphore_is_not_refused_because_the_revocation_of_its_lost_permit_has_failed(int permits)
+    {
+        var others = new List<KvLock>();
+        while (others.Count < permits) others.Add(await new KvSemaphore(Root, _name, permits).AcquireAsync(Long));
+        _clock.ExpiresLeases = true;
+        _sending = request =>
+        {
+            if (request is LeaseRevokeRequest && _clock.HasPaused) throw Refusal();
+        };
+        await using var client = Connect(pausedAfter: typeof(LeaseRevokeRequest));
+        var waiting = new KvSemaphore(client, _name, permits).AcquireAsync(Long with { Wait = Pause / 2 });
+        foreach (var other in others)
+            await Patiently.UntilAsync(
+                async () => (await Root.Locks.DescribeAsync(other.Name)).WaitingCount == 1, "the client waits");
+
+        await others[0].ReleaseAsync();
+
+        AssertHeld((await waiting.WaitAsync(Patiently.Limit)).SafeFor);
+    }
+
+    [Fact]
+    public async Task An_unlimited_wait_continues_if_its_lost_lease_cannot_be_revoked()
+    {
+        _clock.ExpiresLeases = true;
+        _sending = request =>
+        {
+            if (request is LeaseRevokeRequest) throw Refusal();
+        };
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+
+        var acquiring = client.Locks.AcquireAsync(_name, Long);
+        await Patiently.UntilAsync(async () => acquiring.IsCompleted
+            || (await Root.Locks.DescribeAsync(_name)).WaitingCount == 1, "the client waits with a new lease");
+        await Root.Leases.RevokeAsync((await Root.Locks.DescribeAsync(_name)).Holder!.Lease);
+
+        AssertHeld((await acquiring.WaitAsync(Patiently.Limit)).SafeFor);
+    }
+
+    [Theory, MemberData(nameof(WorkersOfJobs))]
+    public async Task A_take_that_fails_to_start_its_job_releases_its_lost_lock(KvLockRenewal renewal, bool isDecorated)
+    {
+        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
+        _clock.ExpiresLeases = true;
+        _sending = request =>
+        {
+            if (request is not TransactionRequest || !_sent.Any(sent => sent is AcquireLockRequest)) return;
+            _clock.Jump();
+            throw Refusal();
+        };
+        await using var client = Connect(pausedAfter: null);
+        var queue = new KvWorkQueue(isDecorated ? Decorator.Of<IKvClient>(client) : client, _name);
+
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(
+            () => queue.TryTakeAsync(Long with { Renewal = renewal }));
+
+        AssertHeld(Assert.IsType<KvWorkItem>(await new KvWorkQueue(Root, _name).TryTakeAsync(Long)).SafeFor);
     }
 
     [Theory]
@@ -367,6 +431,9 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     }
 
     private static TimeSpan Pause => 2 * Long.TimeToLive;
+
+    /// <summary>An error that the client does not retry, so that a call fails without waiting for a timeout.</summary>
+    private static RpcException Refusal() => new(new Status(StatusCode.PermissionDenied, "The call is refused."));
 
     private void AssertHeld(TimeSpan safeFor) => Assert.Equal((true, true), (_clock.HasPaused, safeFor.Ticks > 0));
 

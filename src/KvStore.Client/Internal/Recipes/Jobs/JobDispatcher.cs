@@ -232,7 +232,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         }
         finally
         {
-            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(
+            await Task.WhenAll(unused.Select(held => held.DiscardAsync(
                 held.SafeFor == TimeSpan.Zero ? JobReleaseReason.Returned : JobReleaseReason.Kept)))
                 .ConfigureAwait(false);
         }

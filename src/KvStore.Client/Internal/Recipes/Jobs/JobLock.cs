@@ -21,6 +21,7 @@ internal sealed class JobLock
     private readonly Func<TimeSpan> _safeFor;
     private readonly Func<JobReleaseReason, Task> _release;
     private readonly Func<Task> _releaseLost;
+    private readonly Func<Task> _tryReleaseIfLost;
     private volatile bool _isFenceShared;
     private int _isReleased;
 
@@ -32,9 +33,11 @@ internal sealed class JobLock
         _safeFor = () => held.SafeFor;
         _release = _ => held.DisposeAsync().AsTask();
         _releaseLost = () => held.ReleaseLostAsync(CancellationToken.None);
+        _tryReleaseIfLost = held.DiscardAsync;
     }
 
-    public JobLock(KvFence fence, KvLease lease, LockCalls calls, Func<JobReleaseReason, Task> release)
+    public JobLock(KvFence fence, KvLease lease, LockCalls calls, RecipeEnvironment environment,
+        Func<JobReleaseReason, Task> release)
     {
         _fence = fence;
         Lease = lease.Id;
@@ -44,6 +47,8 @@ internal sealed class JobLock
 
         // The shared lease is not revoked, because other workers may not have noticed its loss yet.
         _releaseLost = () => calls.ReleaseAsync(fence.Lock, fence.Token, CancellationToken.None);
+        _tryReleaseIfLost = () => environment.TryReleaseIfLostAsync(lease, fence.Lock,
+            limit => calls.ReleaseAsync(fence.Lock, fence.Token, limit));
     }
 
     private JobLock()
@@ -52,6 +57,7 @@ internal sealed class JobLock
         _safeFor = () => TimeSpan.Zero;
         _release = _ => Task.CompletedTask;
         _releaseLost = () => Task.CompletedTask;
+        _tryReleaseIfLost = () => Task.CompletedTask;
     }
 
     /// <summary>Returns a lock that was lost during its acquisition. It has no token, and needs no release.</summary>
@@ -125,6 +131,16 @@ internal sealed class JobLock
     /// </summary>
     public Task ReleaseAsync(JobReleaseReason end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
         : _release(end == JobReleaseReason.Deleted && _isFenceShared ? JobReleaseReason.Kept : end);
+
+    /// <summary>
+    /// Releases a lock that no worker has received. If its lease is lost, the release is a short attempt whose failure
+    /// is only logged, so a retry also needs <see cref="ReleaseLostAsync"/>.
+    /// </summary>
+    public async Task DiscardAsync(JobReleaseReason end)
+    {
+        await ReleaseAsync(end).ConfigureAwait(false);
+        await _tryReleaseIfLost().ConfigureAwait(false);
+    }
 
     /// <inheritdoc cref="KvLock.ReleaseLostAsync"/>
     public Task ReleaseLostAsync() => _releaseLost();

@@ -127,7 +127,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         catch
         {
             await Task.WhenAll(acquisitions.Where(each => each.IsCompletedSuccessfully).Select(each => each.Result)
-                .OfType<JobLock>().Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
+                .OfType<JobLock>().Select(held => held.DiscardAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
             throw;
         }
     }
@@ -190,7 +190,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
             token = await shared.Calls.AcquireAsync(shared.FullName(name), shared.Lease.Id, options.Value,
                 TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
             return token == 0 ? null
-                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease, shared.Calls,
+                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease, shared.Calls, _environment,
                     end => ReleaseAsync(shared, name, token, end));
         }
         catch
