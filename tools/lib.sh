@@ -275,8 +275,8 @@ build_planted_programs() {
   touch "$planted_simulation" "$planted_server"
 }
 
-# commit_seed: prints a seed that derives from the commit, so that a test run can be repeated. Outside Git it is 1.
-commit_seed() { echo $((16#$(git -C "$root" rev-parse HEAD 2>/dev/null | cut -c 1-7 | grep . || echo 1))); }
+# search_seed: prints a new seed for a search, or KV_SEED, which repeats one. CI uses only fixed seeds.
+search_seed() { echo "${KV_SEED:-$((RANDOM * 32768 + RANDOM))}"; }
 
 # run_jepsen ARGUMENT...: runs the fault runner. As root, it gets its own mount namespace, so that no mount outlives the
 # run, and its own network namespace if the run drops packets.

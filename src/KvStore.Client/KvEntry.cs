@@ -13,7 +13,7 @@ namespace KvStore.Client;
 /// <param name="ModRevision">The revision of the key's last write.</param>
 /// <param name="Version">The number of writes since the key was created, starting at 1.</param>
 /// <param name="Lease">The lease to which the key is attached, or <see cref="KvLeaseId.None"/>.</param>
-public readonly partial record struct KvEntry(KvBytes Key, KvBytes Value, ulong CreateRevision, ulong ModRevision,
+public readonly record struct KvEntry(KvBytes Key, KvBytes Value, ulong CreateRevision, ulong ModRevision,
     ulong Version, KvLeaseId Lease)
 {
     /// <summary>

@@ -1,2 +1,2 @@
 /** The version of this SDK. */
-export const release = "0.9.0";
+export const release = "0.10.0";

@@ -45,7 +45,6 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
     /// <summary>How long the caller is guaranteed to hold the job without another renewal.</summary>
     public TimeSpan SafeFor => _held.SafeFor;
 
-    /// <summary>The server package 0.5.0 uses this member and <see cref="Lease"/> of any newer client.</summary>
     internal KvBytes Key => _before.Key;
 
     internal KvLeaseId Lease => _held.Lease;

@@ -8,7 +8,7 @@ namespace KvStore.Client.Transactions;
 /// key in it, so it also holds if the interval is empty. For a missing key, the version, revisions and lease are 0, and
 /// every comparison of the value is false.
 /// </summary>
-public sealed partial class KvCompare
+public sealed class KvCompare
 {
     internal KvCompare(V1.Compare message) => Condition = message;
 

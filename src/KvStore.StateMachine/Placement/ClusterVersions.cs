@@ -12,7 +12,7 @@ public static class ClusterVersions
     public const uint First = 1;
 
     /// <summary>The newest cluster version that this release supports.</summary>
-    public const uint Newest = 9;
+    public const uint Newest = 10;
 
     /// <summary>Whether the map exists and its cluster version has the feature.</summary>
     internal static bool Supports([NotNullWhen(true)] this ClusterMap? map, ClusterFeature feature) =>

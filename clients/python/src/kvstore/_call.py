@@ -6,7 +6,7 @@ from urllib.parse import quote
 from ._settings import Endpoint
 from ._wire import Json
 
-RELEASE = "0.9.0"
+RELEASE = "0.10.0"
 USER_AGENT = f"kvstore-python/{RELEASE}"
 
 

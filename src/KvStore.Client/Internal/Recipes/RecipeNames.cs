@@ -6,11 +6,7 @@ internal static class RecipeNames
     private const int PartBytesMax = 500, PrefixBytesMax = 2000;
 
     /// <summary>Validates one segment of a key, which must not be empty or contain '/'.</summary>
-    /// <remarks>The server package 0.5.0 calls this signature in any newer client.</remarks>
-    public static string Part(string name, string what) => Part(name, what, PartBytesMax);
-
-    /// <inheritdoc cref="Part(string, string)"/>
-    public static string Part(string name, string what, int bytesMax)
+    public static string Part(string name, string what, int bytesMax = PartBytesMax)
     {
         ArgumentNullException.ThrowIfNull(name);
         var bytes = Utf8Text.LengthOf(name, what);

@@ -183,10 +183,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         Move(id, key, JobReleaseReason.Kept, attempts < options.MaxAttempts ? options.DelayAfter(attempts) : null,
             newId => PlaceAfterFailure(newId, payload, attempts, reason));
 
-    /// <summary>The server package 0.5.0 calls this in any newer client, and deletes the job's key itself.</summary>
-    public KvOperation[] FailureWrites(string id, KvBytes payload, long attempts, string reason) =>
-        [.. PlaceAfterFailure(id, payload, attempts, reason).Writes.ToOperations()];
-
     /// <summary>
     /// Returns the ending that restores the attempt count of a job that no handler has seen. The key's version counts
     /// the attempts and cannot decrease, so the job moves to a new key. At a quota, the attempt stays counted.
