@@ -18,7 +18,6 @@ internal static class HelpText
           soak limits           fills a cluster up to every limit, and then copies, moves, backs up and restarts
           soak ageing           churns everything but the amount of live data, and fails if a resource keeps growing
           soak requests         calls every method of every API with generated requests
-          soak comparison       sends generated requests to an earlier release and to this one, and compares them
           suite                 executes the fault runs that jepsen/suite.txt lists
 
         workloads:

@@ -3,7 +3,7 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.SdkPeer;
 
-/// <summary>The commands for many keys. SDKs up to release 0.8.0 lack <c>KvBulkExtensions</c>.</summary>
+/// <summary>The commands for many keys.</summary>
 internal sealed class BulkCommands(Connection connection)
 {
     private KvClient Client => connection.Client;
@@ -11,7 +11,6 @@ internal sealed class BulkCommands(Connection connection)
     public async Task DeleteAtomicallyAsync(string prefix) =>
         await Client.Transaction().Then(KvOperation.Delete(KvRange.Prefix(prefix))).CommitAsync();
 
-#if HAS_BULK_EXTENSIONS
     public async Task<string?[]> GetManyAsync(string[] keys) =>
         [.. (await Client.GetManyAsync(keys)).Select(entry => entry?.ValueText)];
 
@@ -19,8 +18,4 @@ internal sealed class BulkCommands(Connection connection)
         Client.DeleteInStepsAsync(prefix, new() { Fence = fence });
 
     public Task<long> DeleteAllInStepsAsync() => Client.DeleteInStepsAsync(KvRange.All);
-#else
-    public async Task<string?[]> GetManyAsync(string[] keys) =>
-        [.. (await (await Client.SnapshotAsync()).GetAsync(keys.AsEnumerable())).Select(entry => entry?.ValueText)];
-#endif
 }

@@ -6,8 +6,6 @@ using KvStore.SdkPeer;
 
 var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 Dictionary<string, object[]> clients = [];
-// This program is also built against earlier SDK releases, and such a build omits the command classes that do not
-// compile. The classes are therefore found by reflection.
 var commandTypes = typeof(Connection).Assembly.GetTypes()
     .Where(type => type.GetConstructor([typeof(Connection)]) is not null).ToList();
 while (Console.ReadLine() is { } line)

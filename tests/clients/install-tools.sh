@@ -3,8 +3,7 @@
 # updates an earlier installation. Node.js comes from tests/console/install-tools.sh.
 set -euo pipefail
 tools=$(cd "$(dirname "$0")/../.." && pwd)/artifacts/clients
-# The SDK needs only httptools and certifi. The tests and the SDK of release 0.5.0 need httpx, which also installs
-# certifi as a dependency.
+# The SDK needs only httptools and certifi. The tests need httpx, which also installs certifi as a dependency.
 packages=(python=3.11 pip flit-core=4 mypy=2.3 ruff=0.16 pytest=9 sphinx=9 httptools=0.7 httpx=0.28 anyio=4 pydantic=2
   opentelemetry-sdk=1)
 [ "$(cat "$tools/packages" 2>/dev/null)" != "${packages[*]}" ] || exit 0

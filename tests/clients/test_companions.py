@@ -4,7 +4,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from harness import batching, older_nodes
+from harness import batching
 from harness.drivers import Driver
 from harness.stage import Stage
 
@@ -23,4 +23,4 @@ def test_companions_put_a_command_into_a_batch(flavour: str) -> None:
         was_sent = bool(stage.proxy.nodes_of(r"^POST \S+/batch .*PATCH /v1/"))
         was_accepted = bool(stage.proxy.senders_of(r"^HTTP/1.1 200 .*application/vnd\.kvstore\.batch"))
         assert was_sent == (batching.SETUP != "off")
-        assert was_accepted == (was_sent and older_nodes.RELEASE != "0.8.0")
+        assert was_accepted == was_sent

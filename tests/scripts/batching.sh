@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the suite in tests/clients with concurrent calls, which the TypeScript and asyncio SDKs batch: through nginx, with
-# batching off, and at the full size also directly. older-nodes.sh does the same with nodes of the previous release.
+# batching off, and at the full size also directly.
 # usage: tests/scripts/batching.sh [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"

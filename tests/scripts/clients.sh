@@ -2,37 +2,14 @@
 # Lints the SDKs in clients/, installs their packages outside the checkout, and tests them against real nodes. It runs
 # the examples of the READMEs and the guides, each SDK's own tests, a client generated from the OpenAPI document, the
 # suite in tests/clients, and the shop sample with its workers.
-# With --release, it runs only that suite, with the three SDKs of an earlier release.
-# usage: tests/scripts/clients.sh [--release VERSION] [OPTION OF pytest...]
+# usage: tests/scripts/clients.sh [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/sdks.sh"
 need_sdk_tools clients
 build_product
-sdks=$root
-if [ "${1:-}" = --release ]; then
-  check_out_release "$2"
-  sdks=$release_root
-  shift 2
-  cp -p "$root"/tests/KvStore.SdkPeer/*.cs{,proj} "$sdks/tests/KvStore.SdkPeer"
-  [ -d "$sdks/src/KvStore.Client/Indexes" ] || rm "$sdks"/tests/KvStore.SdkPeer/{Index,OpenTransaction}Commands.cs
-  [ -e "$sdks/src/KvStore.Client/KvEditExtensions.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/RecordCommands.cs"
-  [ -e "$sdks/src/KvStore.Client/IKvScheduledJobHandler.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/JobCommands.cs"
-  [ -e "$sdks/src/KvStore.Collections/KvTenantCollection.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/TenantCommands.cs"
-  [ -e "$sdks/src/KvStore.Client/KvDeletionCause.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/CauseCommands.cs"
-  [ -e "$sdks/src/KvStore.Client/Recipes/KvDayMatch.cs" ] || rm "$sdks/tests/KvStore.SdkPeer/CronCommands.cs"
-fi
 enter_application
-install_sdks "$sdks"
-if [ "$sdks" != "$root" ]; then
-  # Skip type checking, because the driver also calls methods that the earlier release does not have. Skip the planted
-  # faults, because they apply only to the current SDK.
-  compile_driver_unchecked
-  start_clusters
-  run_suite -k 'not planted' --tb=no "$@"
-  exit
-fi
-
+install_sdks "$root"
 [ -n "$(find . -name '*.whl' -perm -444)" ] || { echo "Other users cannot read the wheel."; exit 1; }
 start_clusters
 export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
@@ -73,9 +50,9 @@ check_each_sdk() {
   cp -r "$root/clients/typescript/test" typescript-tests
   "$node_tools/.bin/tsc" -p typescript-tests
   "$node_tools/.bin/vitest" run --root typescript-tests
-  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/{clients,edits} samples/Shop)
+  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/clients samples/Shop)
   mypy --config-file "$project" --no-error-summary site/kvstore ./*.py harness scenarios python_driver
-  mypy --config-file "$project" --no-error-summary "$root"/clients/python/{tests,docs,benchmark} "$root/tests/edits"
+  mypy --config-file "$project" --no-error-summary "$root"/clients/python/{tests,docs,benchmark}
   pytest --quiet -p no:cacheprovider -c "$project" "$root/clients/python/tests"
   [ ! -e "$root/.git" ] || "${pip[@]}" --no-build-isolation --target from-git "git+file://$root#subdirectory=clients/python"
 }

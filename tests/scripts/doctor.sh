@@ -11,8 +11,7 @@ done
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net --mount true 2>/dev/null || { echo "skipped doctor: no namespaces can be made here"; exit 0; }
   build_product
-  # Nodes of 0.7.0 do not report their problems. Only the full size pays for the build of a second earlier release.
-  if [ "${KV_TEST_SIZE:-}" = full ]; then build_release 0.7.0; else build_release "$previous_release"; fi
+  build_release "$previous_release"
   KVSTORE_ALONE=$release_server exec "${unshare[@]}" --net --mount bash "$0" "$@"
 fi
 earlier_server=$KVSTORE_ALONE

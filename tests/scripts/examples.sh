@@ -1,20 +1,10 @@
 #!/usr/bin/env bash
 # Runs every example in kvctl's help, unchanged, against a three-node cluster. Each must exit with 0. The examples are
 # read from the golden file Help.txt, which HelpTests compares with the real help.
-# With --release, the nodes run an earlier release, and an example may instead name the version that it needs.
-# usage: tests/scripts/examples.sh [--release VERSION]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
 build_product
-release="" patience=""
-if [ "${1:-}" = --release ]; then
-  release=$2
-  build_release "$release"
-  export KVSTORE_SERVER=$release_server
-  # These nodes compile their code while they serve their first calls.
-  patience="--timeout 120s"
-fi
 claim_cluster
 # Put a kvctl wrapper on the PATH, because the examples call `kvctl` by name, also from subshells. The wrapper adds
 # --base-port to `kvctl local up`, which would otherwise use the default ports.
@@ -22,9 +12,6 @@ mkdir "$directory/bin"
 cat >"$directory/bin/kvctl" <<END
 #!/bin/sh
 case "\$1 \$2" in "local up") set -- "\$@" --base-port $base_port;; esac
-# The nodes of a release can need longer than "local up" waits. Repeating the command continues the wait.
-case "$release \$1 \$2" in ?*" local up") "$kvctl" "\$@" && exit;; esac
-case "\$*" in *--timeout*) ;; *) set -- $patience "\$@";; esac
 exec "$kvctl" "\$@"
 END
 chmod +x "$directory/bin/kvctl"
@@ -39,22 +26,7 @@ diagnose() { cat "$directory/out" "$directory/err"; }
 run() {
   local code=0
   bash -o pipefail -c "$1" </dev/null >"$directory/out" 2>"$directory/err" || code=$?
-  [ $code -eq 0 ] || needs_upgrade "$1" || fail "exit code $code: $1"
-}
-needs_upgrade() {
-  [ -n "$release" ] && grep -qiE 'requires version [0-9]|upgrade all nodes' "$directory/err" &&
-    echo "= needs newer nodes than $release: $1"
-}
-# is_left_out EXAMPLE: the nodes of a release are not native programs, and each start costs seconds. Only the full size
-# therefore runs the examples that need further nodes.
-is_left_out() {
-  [ -n "$release" ] && [ "${KV_TEST_SIZE:-}" != full ] || return 1
-  case ${1#kvctl } in
-    "etcd restore "* | "cluster recover "* | "keyspace place "*) ;;
-    "node add "* | "node drain "* | "node remove "* | "node replace "*) ;;
-    "local "* | "kubernetes "* | "shell "* | "source "*) ;;
-    *) return 1 ;;
-  esac
+  [ $code -eq 0 ] || fail "exit code $code: $1"
 }
 anew() { run "kvctl local down --wipe && kvctl local up"; }
 # start EXAMPLE: runs the example in the background, and sets pid.
@@ -97,7 +69,6 @@ echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"${modulus
 
 run "kvctl local up"
 while read -r example; do
-  if is_left_out "$example"; then continue; fi
   case $example in "kvctl user "* | "kvctl role "* | "kvctl issuer "* | "kvctl cert "*revo*) ;; *) [ ! -f .kvstore/profile.json ] || anew ;; esac
   case $example in
     "kvctl user add "* | "kvctl role grant "*) secured "kvctl role add app && $example" ;;

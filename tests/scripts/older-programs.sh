@@ -2,13 +2,11 @@
 # Runs the continuous backup, the standby follower and the workers of an earlier release beside today's nodes, which use
 # every newer feature (older-programs/features.sh). The programs must keep running, and both the standby and the
 # restored backup must equal the cluster.
-# usage: tests/scripts/older-programs.sh [RELEASE]    default: the previous release, and 0.7.0 with KV_TEST_SIZE=full
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/older-programs/features.sh"
-[ $# -gt 0 ] || [ "${KV_TEST_SIZE:-}" != full ] || "$0" 0.7.0
-release=${1:-$previous_release}
+release=$previous_release
 has_commit "$release" || { echo "skipped the programs of release $release: this clone lacks that commit"; exit 0; }
 build_product
 build_release "$release"

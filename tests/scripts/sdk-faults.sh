@@ -24,17 +24,17 @@ if [ $# -gt 0 ]; then
   exit
 fi
 
-time=8s seed=$(commit_seed)
-[ "${KV_TEST_SIZE:-}" != full ] || time=40s
+seed=1
 results=${KVSTORE_JEPSEN_RESULTS:-$root/jepsen/results}/sdks-$EPOCHSECONDS-$$
-options=(--nemesis "kill,partition,move" --clients 6 --time "$time" --seed "$seed")
+options=(--nemesis "kill,partition,move" --clients 6 --time 15s --seed "$seed")
 run_workload "${options[@]}" --out "$results" || fail "Repeat the run with: tests/scripts/sdk-faults.sh ${options[*]}"
 echo "= $(cat "$results/batches.txt")"
 rm -r "$results"
 
 # This SDK takes a new idempotency key for each retry, so it applies the writes of a broken batch twice.
-python3 -c 'import pathlib, harness.faults as faults
-faults.plant("a_write_applies_once_if_its_response_is_lost", pathlib.Path("planted"))'
+cp -r site planted
+sed -i 's/failures += 1/&; call.headers["Idempotency-Key"] = uuid.uuid4().hex/' planted/kvstore/_transport.py
+! cmp -s {site,planted}/kvstore/_transport.py || fail "The planted fault no longer applies to _transport.py."
 PYTHONPATH=$PWD/planted run_workload --nemesis none --nodes 1 --clients 6 --time 1s --seed "$seed" --out planted-run \
   >planted.log || true
 diagnose() { cat planted.log; }

@@ -3,11 +3,10 @@ import { once } from "node:events";
 import os from "node:os";
 import { createInterface } from "node:readline";
 import {
-  Client, KvError, parseTupleKey, tupleKey, type Change, type Entry, type IndexField, type IndexFilter, type Job,
-  type Leader, type Leadership, type Lease, type Lock, type ReadOptions, type TupleElement, type Watch,
+  Client, Decimal, formatDuration, KvError, parseDuration, parseTupleKey, tenantField, tupleKey, type Change,
+  type Entry, type IndexField, type IndexFilter, type Job, type Leader, type Leadership, type Lease, type Lock,
+  type ReadOptions, type TupleElement, type Update, type Watch,
 } from "@kvstore/client";
-// A named import would fail with the SDK of an earlier release.
-import * as sdk from "@kvstore/client";
 import { openTransactionCommands } from "./open-transactions.js";
 
 /** The named arguments of all commands. Times are seconds. */
@@ -152,7 +151,7 @@ function indexCommands(client: () => Client) {
       (await client().index(prefix, name).create({ fields, unique })).state,
     create_tenant_index: (prefix: string, name: string, segments: number, subprefix: string) =>
       client().index(prefix, name)
-        .create({ fields: [sdk.tenantField({ segments, subprefix }), { pointer: "/login" }], unique: true })
+        .create({ fields: [tenantField({ segments, subprefix }), { pointer: "/login" }], unique: true })
         .then(({ fields: [field] }) => [field.type, field.segments, field.subprefix]),
     list_indexes: async (start: string) => (await client().indexes(start)).map(({ prefix, name, state, failure }) =>
       [text(prefix), name, state, failure && [failure.key, failure.otherKey].map(text).sort()]),
@@ -187,19 +186,19 @@ function indexCommands(client: () => Client) {
 function recordCommands(client: () => Client) {
   const schema = async () => {
     const { z } = await import("zod");
-    const decode = (text: string) => sdk.parseDuration(text);
+    const decode = (text: string) => parseDuration(text);
     const lines = z.array(z.object({ item: z.string(), count: z.number() }));
     return z.object({
-      netTotal: z.instanceof(sdk.Decimal), serialNumber: z.bigint(), issuedAt: z.date(),
+      netTotal: z.instanceof(Decimal), serialNumber: z.bigint(), issuedAt: z.date(),
       dueDate: z.iso.date().nullish(),
-      paymentTerm: z.codec(z.string(), z.number(), { decode, encode: sdk.formatDuration }), customerId: z.uuid(),
+      paymentTerm: z.codec(z.string(), z.number(), { decode, encode: formatDuration }), customerId: z.uuid(),
       state: z.enum(["Open", "PastDue"]),
       // The model sorts the lines that it reads, so that their order can differ from the stored one.
       lines: z.codec(lines, lines,
         { decode: read => read.sort((one, other) => one.item.localeCompare(other.item)), encode: all => all }),
     }).partial();
   };
-  const updateOf = (key: string, kind: string, operand: never): sdk.Update => ({
+  const updateOf = (key: string, kind: string, operand: never): Update => ({
     numbered: { numberedPut: { prefix: `${key}/`, value: operand } }, min: { keepMin: operand },
     max: { keepMax: operand }, increment: { increment: operand, min: 0, max: 10 }, patch: { jsonPatch: operand },
   })[kind] ?? { mergePatch: operand };
@@ -424,8 +423,7 @@ function newCommands() {
     close: () => client().close(),
     async disconnect() {
       for (const each of held.values()) await each[Symbol.asyncDispose]();
-      // The SDK of release 0.5.0 cannot be closed.
-      await kv?.close?.();
+      await kv?.close();
     },
     logs: () => lines,
     async trace_put(endpoints: string[], key: string) {

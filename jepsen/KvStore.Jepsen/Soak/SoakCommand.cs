@@ -1,7 +1,6 @@
 using KvStore.Jepsen.Ageing;
 using KvStore.Jepsen.Limits;
 using KvStore.Jepsen.Requests;
-using KvStore.Jepsen.Requests.Comparison;
 using KvStore.Jepsen.Scans;
 
 namespace KvStore.Jepsen.Soak;
@@ -14,7 +13,7 @@ internal static class SoakCommand
     public const string Usage =
         "soak [--time 60s] [--workload NAME,…] [--nemesis NAME,…] [--nodes 3|5] | soak kill|power [--rounds N] "
         + "[--nodes 3|5] [--writers N] [--all-every N] | " + LimitSoak.Usage + " | " + AgeingSoak.Usage + " | "
-        + RequestSoak.Usage + " | " + ComparisonSoak.Usage + " | " + ScanSoak.Usage;
+        + RequestSoak.Usage + " | " + ScanSoak.Usage;
 
     /// <returns>The exit code: 0 if no problem was found, otherwise 1.</returns>
     /// <exception cref="UsageException">An option is invalid.</exception>
@@ -28,7 +27,6 @@ internal static class SoakCommand
         ["limits", .. var options] => LimitSoak.RunAsync(options, output, cancellationToken),
         ["ageing", .. var options] => AgeingSoak.RunAsync(options, output, cancellationToken),
         ["requests", .. var options] => RequestSoak.RunAsync(options, output, cancellationToken),
-        ["comparison", .. var options] => ComparisonSoak.RunAsync(options, output, cancellationToken),
         ["scans", .. var options] => ScanSoak.RunAsync(options, output, cancellationToken),
         [Bystander.Command, .. var endpoints] => Bystander.RunAsync(endpoints, output),
         _ => MatrixSoak.RunAsync(rest, output, cancellationToken),

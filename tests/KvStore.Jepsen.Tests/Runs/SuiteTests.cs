@@ -50,7 +50,6 @@ public sealed class SuiteTests : IDisposable
     [InlineData("limits")]
     [InlineData("ageing")]
     [InlineData("requests")]
-    [InlineData("comparison")]
     [InlineData("scans")]
     public async Task Each_soak_accepts_the_options_that_the_suite_adds(string soak)
     {

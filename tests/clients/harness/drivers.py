@@ -16,7 +16,6 @@ import uuid
 from collections.abc import Callable
 from concurrent.futures import Future, wait
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from .waiting import TIME_LIMIT
@@ -30,6 +29,8 @@ _COMMANDS = {
 FLAVOURS = list(_COMMANDS)
 # Drivers start on other threads, where a copy can fail because pytest removes a variable after each test.
 _ENVIRONMENT = dict(os.environ)
+# Only the scenarios decide which certificate authority a client trusts.
+_ENVIRONMENT.pop("NODE_EXTRA_CA_CERTS", None)
 
 
 @dataclass
@@ -48,19 +49,12 @@ class ClientError(Exception):
 
 
 class Driver:
-    """A process that runs clients of one flavour: dotnet, typescript, blocking (Python) or asyncio (Python).
+    """A process that runs clients of one flavour: dotnet, typescript, blocking (Python) or asyncio (Python)."""
 
-    If `python_sdk` is given, the process imports the SDK from that directory instead of the installed package.
-    """
-
-    def __init__(self, flavour: str, python_sdk: Path | None = None) -> None:
+    def __init__(self, flavour: str) -> None:
         self.flavour = flavour
-        self.python_sdk = python_sdk
-        environment = _ENVIRONMENT | ({"PYTHONPATH": str(python_sdk)} if python_sdk else {})
-        # Only the scenarios decide which certificate authority a client trusts.
-        environment.pop("NODE_EXTRA_CA_CERTS", None)
         pipe = subprocess.PIPE
-        self.process = subprocess.Popen(_COMMANDS[flavour], stdin=pipe, stdout=pipe, env=environment)
+        self.process = subprocess.Popen(_COMMANDS[flavour], stdin=pipe, stdout=pipe, env=_ENVIRONMENT)
         self._ids = itertools.count()
         self._mutex = threading.Lock()
         self._pending: dict[int, Future[Any]] = {}

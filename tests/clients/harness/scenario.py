@@ -34,7 +34,7 @@ SCENARIOS: list[Scenario] = []
 
 
 def scenario(lane: Lane = Lane.QUICK, *, lacking: str = "", together: bool = False) -> Callable[[Body], Body]:
-    """Registers a scenario, which needs a planted fault of the same name in faults.toml.
+    """Registers a scenario.
 
     Args:
         lacking: A flavour that does not have the feature.

@@ -71,7 +71,7 @@ class Stage:
 
     def start_own_driver(self) -> Driver:
         """Starts a process of the flavour under test, which the scenario may pause."""
-        driver = Driver(self.drivers[0].flavour, self.drivers[0].python_sdk)
+        driver = Driver(self.drivers[0].flavour)
         self.cleanup.callback(driver.close)
         return driver
 

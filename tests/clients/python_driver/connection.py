@@ -1,5 +1,4 @@
 import asyncio
-import inspect
 import logging
 import os
 import ssl
@@ -54,12 +53,8 @@ class Connection:
         password: str | None = None,
         **options: object,
     ) -> None:
-        # The SDK of release 0.5.0 always uses the endpoints in their order.
-        if "spread" in inspect.signature(kvstore.aio.Client).parameters:
-            options["spread"] = False
-        # The SDKs before release 0.7.0 lack these options.
-        if hasattr(self.client_type, "edit_json"):
-            options["codec"] = kvstore.JsonCodec(camel_case=True, decimal_numbers=True)
+        options["spread"] = False
+        options["codec"] = kvstore.JsonCodec(camel_case=True, decimal_numbers=True)
         options["tls"] = authority and ssl.create_default_context(cafile=authority)
         options["credentials"] = user and (user, password)
         self.kv = self.client_type(endpoints, **{name: value for name, value in options.items() if value is not None})

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from harness import older_nodes
 from harness.cluster import AUTHORITY, CERTIFICATES, PASSWORD, PLAIN, SECURE
 from harness.drivers import Call, error_of
 from harness.requests import DATA_CALL
@@ -138,7 +137,7 @@ def a_prefix_with_too_many_index_entries_is_deleted_in_steps(stage: Stage) -> No
 
     refusal = error_of(kv.delete_atomically, tenant)
     assert (refusal.reason, refusal.is_transient) == ("MEMORY_FULL", False)
-    assert older_nodes.RELEASE or "delete_in_steps" in refusal.message
+    assert "delete_in_steps" in refusal.message
 
     assert [kv.delete_in_steps(tenant), kv.delete_in_steps(tenant)] == [64, 0]
     assert kv.scan(indexed) == neighbours

@@ -51,8 +51,6 @@ install_sdks() {
   export PYTHONPATH=$PWD/site KVCTL=$kvctl
 
   cp -r "$root"/clients/typescript/test/{driver,open-transactions}.ts "$root"/tests/clients/* .
-  # Each planted fault starts a driver of its own.
-  python3 -m compileall -q python_driver
 }
 
 compile_driver_unchecked() {

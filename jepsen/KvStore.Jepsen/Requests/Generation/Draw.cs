@@ -19,9 +19,6 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
 
     public Random Random => random;
 
-    /// <summary>The limits on this request, or null if it may have any value.</summary>
-    public Restrictions? Restrictions { get; init; }
-
     /// <summary>The first value that each term has received.</summary>
     public Fields Used { get; } = [];
 
@@ -32,7 +29,7 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
     public bool IncludesOptional() => random.NextDouble() < _optionalShare;
 
     /// <summary>Whether to corrupt the encoded request, which is never done to one that names a location.</summary>
-    public bool Corrupts() => Restrictions is null && IsExtreme() && !Used.Keys.Any(Vocabulary.IsLocation);
+    public bool Corrupts() => IsExtreme() && !Used.Keys.Any(Vocabulary.IsLocation);
 
     /// <summary>Chooses the fields that a message has, and recalls an earlier call that provides one of them.</summary>
     public List<T> Choose<T>(string message, IReadOnlyList<T> fields, Func<T, string> termOf, Func<T, bool> isRequired,
@@ -43,7 +40,6 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
             ? random.Next(fields.Count) : -1;
         List<T> chosen = [.. fields.Where((field, i) => termOf(field) switch
         {
-            var term when Restrictions?.Required.Contains(term) == true => true,
             var term when isRequired(field) || Vocabulary.IsUsual(message, term, depth) => !IsExtreme() || OneIn(2),
             var term when Vocabulary.IsContinuation(term) =>
                 _recalled.ContainsKey(term) ? OneIn(2) : IncludesOptional(),
@@ -58,14 +54,14 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
     }
 
     /// <summary>Yields once for each element of a list.</summary>
-    public IEnumerable<int> Elements() => Restrictions is { HasSingleElements: true } ? [0] :
+    public IEnumerable<int> Elements() =>
         Enumerable.Range(0, IsExtreme() ? Extremes.Count(random) : random.Pick([1, 1, 1, 2, 3]))
             .TakeWhile(_ => _valuesLeft-- > 0);
 
     public byte[] Bytes(string term)
     {
         var value = Vocabulary.IsLocation(term) ? Location(term) : Ordinary(term);
-        if (!Vocabulary.IsLocation(term) && _bytesLeft > 0 && IsExtreme(term))
+        if (!Vocabulary.IsLocation(term) && _bytesLeft > 0 && IsExtreme())
             value = Int128.TryParse(value, CultureInfo.InvariantCulture, out var number) && !OneIn(3)
                 ? TextOf(Extremes.Number(number, random)) : Extremes.Bytes(value, random);
         _bytesLeft -= value.Length;
@@ -78,15 +74,13 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
     public Int128 Number(string term)
     {
         if (!Int128.TryParse(Ordinary(term), CultureInfo.InvariantCulture, out var number)) number = random.Next(4);
-        if (IsExtreme(term)) number = Extremes.Number(number, random);
+        if (IsExtreme()) number = Extremes.Number(number, random);
         Used.TryAdd(term, TextOf(number));
         return number;
     }
 
     private static byte[] TextOf(Int128 number) =>
         Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture));
-
-    private bool IsExtreme(string term) => IsExtreme() && Restrictions?.Values.ContainsKey(term) != true;
 
     private byte[] Location(string term) => term == "content"
         ? harvest.Find(family, term, random)?.GetValueOrDefault(term) ?? []
@@ -96,8 +90,6 @@ internal sealed class Draw(Random random, Harvest harvest, string family, IReadO
     private byte[] Ordinary(string term)
     {
         _valuesLeft--;
-        if (Restrictions?.Values.GetValueOrDefault(term) is [_, ..] allowed)
-            return Encoding.UTF8.GetBytes(random.Pick(allowed));
         if (_recalled.Remove(term, out var recalled) && !OneIn(10)) return recalled;
         var harvests = Vocabulary.HasPool(term) ? term == "key" && OneIn(8) : !OneIn(4);
         return (harvests ? harvest.Find(family, term, random)?.GetValueOrDefault(term) : null)

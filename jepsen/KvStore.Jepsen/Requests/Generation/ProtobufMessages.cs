@@ -11,10 +11,9 @@ internal static class ProtobufMessages
     public static IMessage Generate(MessageDescriptor type, Draw draw, int depth = 0)
     {
         var message = type.Parser.ParseFrom(ByteString.Empty);
-        var cases = type.Oneofs.Where(oneof => !oneof.IsSynthetic).Select(oneof => Allowed(oneof.Fields, draw))
-            .Where(choices => choices.Count > 0).Select(choices => draw.Random.Pick(choices)).ToList();
-        var fields = Allowed(type.Fields.InFieldNumberOrder(), draw).Where(field => field.RealContainingOneof is null)
-            .Concat(cases);
+        var cases = type.Oneofs.Where(oneof => !oneof.IsSynthetic).Select(oneof => draw.Random.Pick([.. oneof.Fields]))
+            .ToList();
+        var fields = type.Fields.InFieldNumberOrder().Where(field => field.RealContainingOneof is null).Concat(cases);
         // Nested messages come first, because the call that provides their ids also provides the keyspace and the key.
         foreach (var field in draw.Choose(type.Name, [.. fields], TermOf, cases.Contains, depth)
             .OrderBy(field => field.FieldType != FieldType.Message))
@@ -54,9 +53,6 @@ internal static class ProtobufMessages
         }
     }
 
-    private static List<T> Allowed<T>(IEnumerable<T> all, Draw draw) where T : IDescriptor =>
-        [.. all.Where(each => draw.Restrictions?.Allows(each) != false)];
-
     // etcd calls the ids of both leases and nodes "ID".
     private static string TermOf(FieldDescriptor field) => field.Name != "ID" ? Vocabulary.TermOf(field.Name)
         : field.ContainingType.Name.StartsWith("Lease", StringComparison.Ordinal) ? "lease" : "nodeid";
@@ -69,7 +65,7 @@ internal static class ProtobufMessages
         FieldType.Bool => !draw.OneIn(4),
         FieldType.Enum => Enum.ToObject(field.EnumType.ClrType, draw.IsExtreme()
             ? draw.Random.Pick([-1, field.EnumType.Values.Count, 256, int.MaxValue])
-            : draw.Random.Pick(Allowed(field.EnumType.Values, draw)).Number),
+            : draw.Random.Pick([.. field.EnumType.Values]).Number),
         FieldType.UInt64 or FieldType.Fixed64 => (ulong)draw.Number(TermOf(field)),
         FieldType.Int64 or FieldType.SInt64 => (long)draw.Number(TermOf(field)),
         FieldType.UInt32 => (uint)draw.Number(TermOf(field)),

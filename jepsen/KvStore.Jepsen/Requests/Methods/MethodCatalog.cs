@@ -9,9 +9,8 @@ namespace KvStore.Jepsen.Requests.Methods;
 /// </summary>
 internal static class MethodCatalog
 {
-    /// <param name="earlier">Limits the methods to those of an earlier release, with its OpenAPI description.</param>
     /// <exception cref="InvalidOperationException">The table and a description list different methods.</exception>
-    public static List<ApiMethod> Load(EarlierApi? earlier = null)
+    public static List<ApiMethod> Load()
     {
         var table = Resource("methods.txt").Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => line.Split(':', 2)).ToDictionary(parts => parts[0], parts => parts[1].Split());
@@ -20,7 +19,7 @@ internal static class MethodCatalog
         var descriptors = samples.SelectMany(sample => sample.Assembly.GetTypes())
             .Select(type => type.GetProperty("Descriptor", typeof(ServiceDescriptor))?.GetValue(null))
             .OfType<ServiceDescriptor>().SelectMany(service => service.Methods).ToDictionary(GrpcMethod.NameOf);
-        var paths = (earlier?.OpenApi ?? JsonNode.Parse(Resource("openapi.json"))!)["paths"]!.AsObject();
+        var paths = JsonNode.Parse(Resource("openapi.json"))!["paths"]!.AsObject();
         // A JsonNode parses its children on first use, which must not happen concurrently.
         _ = JsonNode.DeepEquals(paths.Root, paths.Root.DeepClone());
         var operations = paths.SelectMany(path => path.Value!.AsObject(),
@@ -32,22 +31,20 @@ internal static class MethodCatalog
         IEnumerable<ApiMethod> MethodsOf(string name, string[] traits)
         {
             if (descriptors.TryGetValue(name, out var method))
-                return earlier?.Has(method) == false ? [] : [new GrpcMethod(method, traits),
-                    .. traits.Where(trait => trait is ['/', ..])
-                        .Select(path => new GatewayMethod(path, method, traits))];
+                return [new GrpcMethod(method, traits), .. traits.Where(trait => trait is ['/', ..])
+                    .Select(path => new GatewayMethod(path, method, traits))];
             if (name == BatchRoute.RouteName)
-                return !operations.Contains(name) ? [] : [new BatchRoute([.. operations.Where(other => other != name)
+                return [new BatchRoute([.. operations.Where(other => other != name)
                     .SelectMany(other => MethodsOf(other, table[other])).OfType<HttpRoute>()], traits)];
             if (name.Split() is [var verb, var template] && paths[template] is JsonObject path
                 && (path[verb.ToLowerInvariant()] ?? (verb is "HEAD" or "OPTIONS" ? path.First().Value : null))
                     is { } operation)
                 return [new HttpRoute(new(verb), template, operation, traits)];
-            if (earlier is not null) return [];
             throw new InvalidOperationException($"{name} has no protobuf descriptor and no OpenAPI operation.");
         }
     }
 
-    public static string Resource(string name)
+    private static string Resource(string name)
     {
         using var reader = new StreamReader(typeof(MethodCatalog).Assembly.GetManifestResourceStream(name)!);
         return reader.ReadToEnd();
