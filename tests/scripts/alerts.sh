@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
 # Injects faults into a real three-node cluster, and checks with a real Prometheus that each alert fires and resolves
 # with its fault. It uses a copy of the rules whose waiting times are shortened to seconds.
-# usage: tests/scripts/alerts.sh [all]
-#   all  also tests an expiring certificate and a stalled backup, on a second cluster with TLS and users
-# KV_TEST_SIZE=full implies "all".
+# A second cluster, with TLS and users, tests an expiring certificate and a stalled backup.
 # monitoring/alerts.test.yml covers the alerts for corrupt replicas, slowly applied entries and mixed versions.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -115,7 +113,6 @@ KVSTORE_TestClockRatePartsPerMillion=300000 cluster restart 3
 fault "the clock of node 3 runs too fast" KvStoreClockWrong
 for node in 3 1 2; do cluster restart $node; done
 over "it runs right, and all are started again"
-[ "${1:-}" = all ] || [ "${KV_TEST_SIZE:-}" = full ] || exit 0
 
 # The second cluster has TLS and users, and retains little history. Only this script writes to it.
 touch "$home/stop"

@@ -7,7 +7,6 @@
 #   --failover      instead a failover to a standby in a second Kubernetes cluster, which has another token issuer
 #   --lint          only run helm lint
 #   --install       only install Kubernetes and Helm from conda-forge
-# With KV_TEST_SIZE=full and no option, it runs --failover, --cert-manager and --full.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
@@ -21,7 +20,7 @@ test_dll=$root/tests/KvStore.Chart/bin/$configuration/net10.0/KvStore.Chart.dll
 PATH=$PATH:/usr/sbin:/sbin:$root/artifacts/monitoring/bin
 skip() { echo "skipped chart: $*"; exit 0; }
 
-case "$*" in "" | --full | --cert-manager | --failover | --lint | --install) ;; *) sed -n '4,10s/^# //p' "$0" >&2; exit 2 ;; esac
+case "$*" in "" | --full | --cert-manager | --failover | --lint | --install) ;; *) sed -n '4,9s/^# //p' "$0" >&2; exit 2 ;; esac
 if ! "$kubernetes" --installed || [ ! -x "$helm_home/bin/helm" ]; then
   command -v micromamba >/dev/null || skip "Kubernetes and Helm are installed from conda-forge with micromamba, which is not on the PATH"
   if [ "$*" != --install ]; then
@@ -40,11 +39,6 @@ if [ -z "${KVSTORE_IN_CHART_TEST:-}" ]; then
   [ "$*" != --failover ] || command -v weed >/dev/null || skip "weed is missing (tests/scripts/monitoring/install-tools.sh)"
   build_product
   if [ "${KV_PROGRAMS:-}" != solution ] && stale "$test_dll" "$root/tests/KvStore.Chart"; then build tests/KvStore.Chart; touch "$test_dll"; fi
-  if [ -z "$*" ] && [ "${KV_TEST_SIZE:-}" = full ]; then
-    bash "$0" --failover
-    bash "$0" --cert-manager
-    set -- --full
-  fi
   KVSTORE_IN_CHART_TEST=1 exec unshare --mount --net --propagation private bash "$0" "$@"
 fi
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY "${!KVSTORE_@}" "${!KVCTL_@}" "${!HELM_@}" "${!KUBERNETES_@}"

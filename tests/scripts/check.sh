@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the kvctl check of the release archive as an unprivileged user in an empty directory: on a temporary cluster, on
-# a running cluster with TLS and a password, and on etcd. KV_TEST_SIZE=full adds the .NET tool and further cases.
-# At that size, platforms.sh covers the portable mode and Windows.
+# a running cluster with TLS and a password, and on etcd. It also runs the check of the .NET tool. platforms.sh covers
+# the portable mode and Windows.
 # usage: check.sh [DIRECTORY [CASE...]]    tests the programs that are installed in the directory
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -136,22 +136,20 @@ test_running() {
   is_unchanged || fail "a killed check has changed the cluster: $(contents)"
   within 120 has_no_range_of_a_check
 
-  if [ "${KV_TEST_SIZE:-}" = full ]; then
-    exits_with 0 "${tested[@]}" check "${signed_in[@]}" --etcd --time 3s --report running.html --output json
-    grep -q '"workload": *"seats"' out || fail "the JSON output does not name the workload that was left out"
-    quietly admin role add manager
-    quietly admin role grant manager admin --on cluster
-    quietly admin user add manager --role manager --with-password <password
-    exits_with 8 "${tested[@]}" check "${signed_in[@]/#operator/manager}"
-    quietly admin role grant manager readwrite --all --keyspace '*'
-    quietly admin role grant manager readwrite --locks 'of '
-    exits_with 0 "${tested[@]}" check "${signed_in[@]/#operator/manager}" --time 3s --report running.html
-    grep -q 'no seat be booked twice .* kept$' out || fail "a restricted user booked no seats"
-    start "${signed_in[@]}" --time 10m
-    kill -KILL "$(runner)"
-    finishes_with 1
-    is_unchanged || fail "a check has changed the cluster: $(contents)"
-  fi
+  exits_with 0 "${tested[@]}" check "${signed_in[@]}" --etcd --time 3s --report running.html --output json
+  grep -q '"workload": *"seats"' out || fail "the JSON output does not name the workload that was left out"
+  quietly admin role add manager
+  quietly admin role grant manager admin --on cluster
+  quietly admin user add manager --role manager --with-password <password
+  exits_with 8 "${tested[@]}" check "${signed_in[@]/#operator/manager}"
+  quietly admin role grant manager readwrite --all --keyspace '*'
+  quietly admin role grant manager readwrite --locks 'of '
+  exits_with 0 "${tested[@]}" check "${signed_in[@]/#operator/manager}" --time 3s --report running.html
+  grep -q 'no seat be booked twice .* kept$' out || fail "a restricted user booked no seats"
+  start "${signed_in[@]}" --time 10m
+  kill -KILL "$(runner)"
+  finishes_with 1
+  is_unchanged || fail "a check has changed the cluster: $(contents)"
   cluster down
 }
 
@@ -212,14 +210,12 @@ test_etcd() {
   same "$(etcdctl --user root:secret get --prefix '' | paste -s -d ' ')" "a/etcd/0-0 kept" "the keys of etcd"
 
   # A store that stops for good gives no pass, and the output names the keys that remain.
-  if [ "${KV_TEST_SIZE:-}" = full ]; then
-    KVCTL_PASSWORD=secret start "${signed_in[@]}" --time 20s
-    kill -KILL $member
-    finishes_with 1
-    same "$(tail -n 1 out)" Unknown "the verdict"
-    grep -q 'does not pass: the final reads were not answered' out || fail "Unknown is not explained"
-    grep -q 'etcdctl del --prefix kvstore-check-' err || fail "the remaining keys are not named"
-  fi
+  KVCTL_PASSWORD=secret start "${signed_in[@]}" --time 20s
+  kill -KILL $member
+  finishes_with 1
+  same "$(tail -n 1 out)" Unknown "the verdict"
+  grep -q 'does not pass: the final reads were not answered' out || fail "Unknown is not explained"
+  grep -q 'etcdctl del --prefix kvstore-check-' err || fail "the remaining keys are not named"
   kill $member 2>/dev/null || true
 }
 
@@ -249,9 +245,8 @@ END
     "$project/obj/$configuration"/net10.0/linux-*/linked "$project/bin/$configuration"/net10.0/linux-*
 }
 
-cases=(temporary usage killed running mistakes etcd)
-[ $# -gt 0 ] || cases+=(trimmed)
-[ "${KV_TEST_SIZE:-}" != full ] || cases+=(interrupted tool)
+cases=(temporary usage killed interrupted running mistakes etcd)
+[ $# -gt 0 ] || cases+=(trimmed tool)
 [ $# -lt 2 ] || cases=("${@:2}")
 for subject in "${cases[@]}"; do
   "test_$subject"

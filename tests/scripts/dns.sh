@@ -13,7 +13,7 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   "${unshare[@]}" --net --mount true 2>/dev/null || { echo "skipped dns: no namespaces can be made here"; exit 0; }
   build_product
   # With the first seed, a lookup takes more than 5 s.
-  if [ $# -gt 0 ]; then seeds=("$1"); elif [ "${KV_TEST_SIZE:-}" = full ]; then seeds=({0..7}); else seeds=(0); fi
+  if [ $# -gt 0 ]; then seeds=("$1"); else seeds=({0..3}); fi
   for seed in "${seeds[@]}"; do KVSTORE_ALONE=1 "${unshare[@]}" --net --mount bash "$0" "$seed" "${@:2}"; done
   exit
 fi

@@ -5,7 +5,7 @@
 #   - packages installed beside the minimum version of each dependency (packages/MinimumVersions.cs)
 #   - project references to a checkout inside another repository, with and without central package versions
 #   - a trimmed client, a client on .NET 8, and kvctl as a .NET tool
-#   - with KV_TEST_SIZE=full, also the server package 0.5.0, a native build and a client that is newer than the node
+#   - a native client, the trimming analyzer, and a client package that is newer than the server package
 # integrations.sh uses KvStore.Testing and the other packages.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -13,13 +13,13 @@ set -euo pipefail
 . "$root/tests/scripts/support/building.sh"
 build_product
 claim_cluster
-released=0.0.1-test.$$ newer=99.0.0-test.$$
+newer=99.0.0-test.$$
 pids=()
 cleanup() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
-  forget_packages "$released" "$newer"
+  forget_packages "$newer"
   rm -rf "$directory"
 }
 trap cleanup EXIT
@@ -163,14 +163,7 @@ project other/central "$(references "$root")" '<PackageReference Include="Grpc.A
 project plain "$(references "$root")" '<PackageReference Include="Grpc.AspNetCore" Version="2.85.0" />'
 service_program | tee other/central/Program.cs >plain/Program.cs
 
-if [ "${KV_TEST_SIZE:-}" = full ] && has_commit 0.5.0; then
-  build_release 0.5.0
-  quietly dotnet pack "$release_root/src/KvStore.Server" -c Release --no-build -m:1 -p:BuildProjectReferences=false -p:PackageVersion=$released -o versions
-  project released "$(package KvStore.Client "$version")" "$(package KvStore.Server $released)"
-  echo 'return (int)typeof(KvStore.Server.KvStoreServer).Assembly.EntryPoint!.Invoke(null, [args])!;' >released/Program.cs
-fi
-
-quietly build_together 'service/*.csproj;minimums/*.csproj;net8/*.csproj;plain/*.csproj;other/central/*.csproj;released/*.csproj'
+quietly build_together 'service/*.csproj;minimums/*.csproj;net8/*.csproj;plain/*.csproj;other/central/*.csproj'
 quietly dotnet publish small -c Release -m:1 --use-current-runtime -p:PublishTrimmed=true -p:NuGetAudit=false -o trimmed
 quietly dotnet tool install kvctl --version "$version" --tool-path tool
 for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt tools/net10.0/any/LibraryNotices.txt; do
@@ -206,29 +199,26 @@ echo "= packages, .NET 8"
 [ "$(tool/kvctl get user/1)" = ada ]
 echo "= kvctl as a tool, with its own server"
 
-if [ "${KV_TEST_SIZE:-}" = full ]; then
-  with_node "project references" "other/central/$output/app"
+with_node "project references" "other/central/$output/app"
 
-  if linker=$(command -v clang || command -v gcc); then
-    quietly dotnet publish small -c Release --use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker="$linker" -o native
-    tour "packages, native" "$KVCTL_ENDPOINTS" native/app
-  else
-    echo "skipped native: neither clang nor gcc is installed"
-  fi
-
-  quietly dotnet pack other/kvstore/src/KvStore.Client -c Release -p:Version=$newer -o versions
-  service newer "$(package KvStore.Client $newer)"
-  quietly build_together newer/app.csproj
-  with_node "a newer client" "newer/$output/app"
+if linker=$(command -v clang || command -v gcc); then
+  quietly dotnet publish small -c Release --use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker="$linker" -o native
+  tour "packages, native" "$KVCTL_ENDPOINTS" native/app
+else
+  echo "skipped native: neither clang nor gcc is installed"
 fi
+
+quietly dotnet pack other/kvstore/src/KvStore.Client -c Release -p:Version=$newer -o versions
+service newer "$(package KvStore.Client $newer)"
+quietly build_together newer/app.csproj
+with_node "a newer client" "newer/$output/app"
 quietly "$kvctl" local down --directory cluster
 
-# The server package 0.5.0 implements its HTTP API with the SDK version that the application installs. All of its routes
-# are therefore checked with the current SDK.
-if [ -d released ]; then
-  cmp "released/$output/KvStore.Client.dll" "$packages/kvstore.client/$version/lib/net10.0/KvStore.Client.dll"
-  KVCTL=$release_kvctl KVSTORE_SERVER=$directory/released/$output/app KVCOMPAT_PORT=$((base_port + 5)) quietly bash "$root/tests/releases/0.5.0/programs/http.sh"
-  echo "= the server package 0.5.0 with this client"
-elif [ "${KV_TEST_SIZE:-}" = full ]; then
-  echo "skipped the server package 0.5.0: this clone lacks that commit"
-fi
+# The builds above check only the code that their programs use, but an application may use any part of these libraries.
+for library in Client Collections; do
+  touch "other/kvstore/src/KvStore.$library"/*.cs
+  quietly dotnet build "other/kvstore/src/KvStore.$library" -c Release -f net10.0 --no-dependencies -warnaserror \
+    -p:{RunAnalyzers,EnableTrimAnalyzer,EnableAotAnalyzer,EnableSingleFileAnalyzer}=true \
+    -p:{EnableNETAnalyzers,EnforceCodeStyleInBuild,NuGetAudit}=false -p:Version=$newer
+done
+echo "= the trimming analyzer"

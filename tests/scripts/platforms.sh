@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs platforms/cluster.sh with the packaged programs: the .NET tool in the portable mode, which is the code of macOS,
-# and the programs for Windows under Wine. Only KV_TEST_SIZE=full takes those from the archive, because most of its build
-# goes into the fault runner, which only that size uses.
+# and the archive for Windows under Wine.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/building.sh"
@@ -20,10 +19,6 @@ command -v wine >/dev/null || { echo "skipped Windows: Wine is not installed"; e
 # Wine 8 cannot load the assemblies of a single-file program unless they are compressed.
 export EnableCompressionInSingleFile=true
 mkdir "Program Files"
-if [ "${KV_TEST_SIZE:-}" = full ]; then
-  KV_NATIVE=${KV_NATIVE:-no} KV_RUNTIMES=win-x64 "$root/tools/archive" archives
-  tar xzf archives/kvstore-*-win-x64.tar.gz -C "Program Files" --strip-components=1
-else
-  publish_with_runtime win-x64 "$home/Program Files"
-fi
+KV_NATIVE=${KV_NATIVE:-no} KV_RUNTIMES=win-x64 "$root/tools/archive" archives
+tar xzf archives/kvstore-*-win-x64.tar.gz -C "Program Files" --strip-components=1
 run_cluster wine "$home/Program Files/kvctl.exe"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Secures a plain-text three-node cluster and renews all its certificates, as the manual's security page describes.
 # kvctl bench runs throughout, and no call may fail.
-# usage: securing.sh [--new-authority]
-# With that option or with KV_TEST_SIZE=full, it also rotates the CA, which takes another half minute.
+# It then rotates the CA.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
@@ -69,17 +68,15 @@ grep -q 'for TLS only' plain.out || fail "plain text is refused without the reas
 "$kvctl" cert renew >/dev/null
 within 120 taken 1
 
-if [ "${1:-}" = --new-authority ] || [ "${KV_TEST_SIZE:-}" = full ]; then
-  cp -r certs old
-  make_certificates new
-  cat new/ca.crt >>certs/ca.crt
-  within 120 taken 2
-  cp new/node-* new/client-* certs/
-  within 120 taken 3
-  cp new/ca.* certs/
-  within 120 taken 4
-  ! "$kvctl" --cert old/client-app.crt put old authority >old.out 2>&1 || fail "the old authority is trusted"
-fi
+cp -r certs old
+make_certificates new
+cat new/ca.crt >>certs/ca.crt
+within 120 taken 2
+cp new/node-* new/client-* certs/
+within 120 taken 3
+cp new/ca.* certs/
+within 120 taken 4
+! "$kvctl" --cert old/client-app.crt put old authority >old.out 2>&1 || fail "the old authority is trusted"
 
 end_load 11 "TLS, Session"
 end_load 12 "TLS, unary"

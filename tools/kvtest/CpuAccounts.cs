@@ -6,11 +6,14 @@ namespace KvStore.TestRunner;
 /// Measures the CPU time of each part, because its duration depends on the parts beside it. Linux adds the time of a
 /// process to the parent that waits for it. Nobody waits for detached processes, such as the nodes of a local cluster,
 /// or for a test host that exits late. Processes are therefore also sampled, and count for the part that started them.
-/// Each method misses some time, so the greater result is reported. The compiler server works for all builds, and can
-/// be older than the run, so it has its own account. Thread-safe.
+/// Each method misses some time, so the greater result is reported. The compiler server can be older than the run.
+/// Its time counts for the build that is running, and otherwise for its own account. Thread-safe.
 /// </summary>
 internal sealed class CpuAccounts : IDisposable
 {
+    /// <summary>The account for the compilations that scripts start.</summary>
+    public const string Compiler = "compiler";
+
     private const double TicksPerSecond = 100;
 
     /// <summary>The Unix time and the machine's ticks at the start. It also marks the run's processes.</summary>
@@ -21,8 +24,10 @@ internal sealed class CpuAccounts : IDisposable
     private readonly string _runVariable;
     private readonly long[] _start;
     private readonly Dictionary<string, (string Part, long Waited, long Sampled)> _accounts = [];
-    private readonly Dictionary<string, long> _ticksBeforeRun = [];
+    private readonly Dictionary<string, long> _seenCompilerTicks = [];
+    private readonly Dictionary<string, long> _compilerTicksByPart = [];
     private readonly Timer _sampler;
+    private string _compilerPayer = Compiler;
     private long _waitedTicks = Stat.Of("self")!.WaitedTicks;
 
     public CpuAccounts()
@@ -51,13 +56,27 @@ internal sealed class CpuAccounts : IDisposable
         }
     }
 
-    /// <summary>Until a part has exited, its time lacks the processes that exited between two samples.</summary>
+    /// <summary>From now on, the time of the compiler server counts for this part.</summary>
+    public void ChargeCompilerTo(string part)
+    {
+        lock (_accounts)
+        {
+            Sample();
+            _compilerPayer = part;
+        }
+    }
+
     public Dictionary<string, double> SecondsByPart()
     {
-        Sample();
         lock (_accounts)
-            return _accounts.Values.GroupBy(account => account.Part).ToDictionary(part => part.Key,
-                part => Math.Max(part.Sum(each => each.Waited), part.Sum(each => each.Sampled)) / TicksPerSecond);
+        {
+            Sample();
+            var ownTicks = _accounts.Values.GroupBy(account => account.Part).Select(part =>
+                KeyValuePair.Create(part.Key, Math.Max(part.Sum(each => each.Waited), part.Sum(each => each.Sampled))));
+
+            return ownTicks.Concat(_compilerTicksByPart).GroupBy(ticks => ticks.Key)
+                .ToDictionary(part => part.Key, part => part.Sum(ticks => ticks.Value) / TicksPerSecond);
+        }
     }
 
     public void Dispose() => _sampler.Dispose();
@@ -93,12 +112,19 @@ internal sealed class CpuAccounts : IDisposable
             var key = $"{process} {stat.StartTime}";
             lock (_accounts)
             {
-                _ticksBeforeRun.TryAdd(key, part is null ? stat.OwnTicks : 0);
-                _accounts[key] = isCompiler || part is null
-                    ? ("compiler", 0, stat.OwnTicks - _ticksBeforeRun[key])
-                    : (part, isDetached ? stat.OwnTicks + stat.WaitedTicks : 0, stat.OwnTicks);
+                if (isCompiler) ChargeCompiler(key, stat.OwnTicks, isOlderThanRun: part is null);
+                else _accounts[key] = (part!, isDetached ? stat.OwnTicks + stat.WaitedTicks : 0, stat.OwnTicks);
             }
         }
+    }
+
+    private void ChargeCompiler(string key, long ticks, bool isOlderThanRun)
+    {
+        var seen = _seenCompilerTicks.GetValueOrDefault(key, isOlderThanRun ? ticks : 0);
+        var added = Math.Max(ticks - seen, 0);
+
+        _seenCompilerTicks[key] = seen + added;
+        _compilerTicksByPart[_compilerPayer] = _compilerTicksByPart.GetValueOrDefault(_compilerPayer) + added;
     }
 
     private string? PartOf(string process) =>

@@ -9,13 +9,11 @@ internal sealed class Launcher : IDisposable
 {
     // The .NET runtime ignores SIGPIPE and raises the limit of open files, and the commands must inherit neither.
     // The output goes to a file, because a compiler server that outlives its command would keep a pipe open.
-    // A command with a low priority can wait for CPU time during most of the run, so it has a longer time limit.
     // With --foreground, the command stays in the terminal's process group, and so receives Ctrl-C.
     private const string Wrapper = """
         exec </dev/null >"$1" 2>&1
         [ -z "$KV_OPEN_FILES" ] || ulimit -Sn "$KV_OPEN_FILES"
-        if [ "$KV_TEST_SIZE" = full ]; then limit=150m; elif [ "$2" -gt 0 ]; then limit=80m; else limit=50m; fi
-        exec env --default-signal=PIPE,INT,QUIT nice -n "$2" timeout --foreground --kill-after 30 $limit "${@:3}"
+        exec env --default-signal=PIPE,INT,QUIT nice -n "$2" timeout --verbose --foreground --kill-after 30 "$3" "${@:4}"
         """;
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kvtest");
@@ -37,6 +35,8 @@ internal sealed class Launcher : IDisposable
 
     public CpuAccounts Cpu { get; } = new();
 
+    public string RunDirectory => _directory.FullName;
+
     /// <summary>Whether other programs leave no idle time, so that all commands have the same priority.</summary>
     public bool MachineIsBusy { get; private set; }
 
@@ -46,7 +46,7 @@ internal sealed class Launcher : IDisposable
     /// </summary>
     public async Task ChoosePrioritiesAsync()
     {
-        var probe = await RunAsync("idle-time", 0,
+        var probe = await RunAsync("idle-time", 0, TimeSpan.FromMinutes(1),
             ["bash", "-c", "LC_ALL=C TIMEFORMAT=%3U; time timeout 1 nice -n 10 sh -c 'while :; do :; done'"]);
         MachineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
             || cpuSeconds < 0.25;
@@ -54,12 +54,12 @@ internal sealed class Launcher : IDisposable
     }
 
     /// <exception cref="OperationCanceledException">The run was interrupted. The command is not running.</exception>
-    public async Task<Outcome> RunAsync(string name, int niceness, string[] command)
+    public async Task<Outcome> RunAsync(string name, int niceness, TimeSpan limit, string[] command)
     {
         if (_interrupted) throw new OperationCanceledException();
         var log = Path.Combine(_directory.FullName, $"{name}.log");
         var start = new ProcessStartInfo("bash",
-            ["-c", Wrapper, name, log, $"{(MachineIsBusy ? 0 : niceness)}", .. command]);
+            ["-c", Wrapper, name, log, $"{(MachineIsBusy ? 0 : niceness)}", $"{(int)limit.TotalSeconds}", .. command]);
         // This shows in /proc/PID/environ which part has started a process.
         start.Environment["KV_PART"] = name;
         var clock = Stopwatch.StartNew();

@@ -2,19 +2,35 @@ using System.Globalization;
 
 namespace KvStore.TestRunner;
 
-/// <summary>Which runs include a part.</summary>
-internal enum When { Quick, All }
-
 /// <summary>A test project, a script, a group of fault runs or a build. The table explains the values.</summary>
-internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When, PartKind Kind, string[] Needs,
-    string[] Filter)
+internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When, PartKind Kind, string[] Needs)
 {
     public const string Table = "tests/parts.txt";
 
     /// <summary>The build of the solution, which every other part needs.</summary>
     public const string SolutionBuild = "build";
 
-    public bool IsProject => Name.EndsWith(".Tests", StringComparison.Ordinal);
+    /// <summary>The build of the previous release, which is the same work for every commit.</summary>
+    public const string PreviousBuild = "previous";
+
+    private const string FaultsPrefix = "faults-";
+
+    private static readonly string[] FaultRunProjects =
+        ["jepsen/KvStore.Jepsen", "src/KvStore.Server", "src/KvStore.Cli"];
+
+    public bool IsProject => Program.EndsWith(".Tests", StringComparison.Ordinal);
+
+    public bool IsInCI => When is When.Quick or When.CI;
+
+    /// <summary>The time after which the part is taken to hang. It leaves room for a slow or busy host.</summary>
+    public TimeSpan TimeLimit => TimeSpan.FromMinutes(5) + TimeSpan.FromSeconds(3 * Seconds);
+
+    /// <summary>The folders of the projects that a test needs. It is null for a script, which may use any.</summary>
+    public string[]? Projects => IsProject ? [$"tests/{Program}"] : IsFaultRun ? FaultRunProjects : null;
+
+    private bool IsFaultRun => Name.StartsWith(FaultsPrefix, StringComparison.Ordinal);
+
+    private string Program => Name.Split(':')[0];
 
     /// <exception cref="FormatException">A row is malformed, or needs a build that has no row.</exception>
     public static Part[] ReadTable()
@@ -27,51 +43,50 @@ internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When,
         return table;
     }
 
-    public string[] Command(Selection selection)
+    /// <param name="solution">The solution, or its filter with the projects that the run needs.</param>
+    public string[] Command(Selection selection, string solution)
     {
-        if (Kind == PartKind.Build) return BuildCommand(selection);
+        if (Kind == PartKind.Build) return BuildCommand(selection, solution);
         if (IsProject) return ProjectCommand(selection);
 
-        string[] command = Name.Split('-', 2) is ["faults", var group] ? ["tools/jepsen", "suite", group]
-            : ScriptCommand();
-        return Name == "faults-alone" ? command : ["env", "KV_BUSY_MACHINE=yes", .. command];
+        string[] command = IsFaultRun
+            ? ["tools/jepsen", "suite", Name[FaultsPrefix.Length..]]
+            : ["bash", $"tests/scripts/{Program}.sh", .. Name.Split(':')[1..]];
+        return Kind == PartKind.Alone ? command : ["env", "KV_BUSY_MACHINE=yes", .. command];
     }
 
     /// <summary>Each build is a shell function, which the scripts also call when they run by themselves.</summary>
-    private string[] BuildCommand(Selection selection)
+    private string[] BuildCommand(Selection selection, string solution)
     {
         var call = Name switch
         {
-            SolutionBuild => $"build_for_tests {selection.Solution} {(selection.RunsAnalyzers ? "true" : "false")}",
+            SolutionBuild => $"build_for_tests \"$1\" {(selection.RunsAnalyzers ? "true" : "false")}",
+            PreviousBuild => "build_previous_release",
             "programs" => "build_product",
-            "previous" => "build_previous_release",
             "feed" => ". tests/scripts/support/building.sh; pack_once \"$KV_RUN_DIRECTORY\"",
             "planted" => "build_planted_programs",
             _ => throw new FormatException($"{Table}: '{Name}' is not a build that a part can need."),
         };
-        return ["bash", "-o", "pipefail", "-c", $". tools/lib.sh; tune_compilers; {call}"];
+        return ["bash", "-o", "pipefail", "-c", $". tools/lib.sh; tune_compilers; {call}", Name, solution];
     }
 
     private string[] ProjectCommand(Selection selection)
     {
-        var assembly = $"tests/{Name}/bin/Release/net10.0/{Name}.dll";
-        string[] command = ["dotnet", "test", assembly, "--nologo", "--logger", "console;verbosity=minimal"];
-        if (selection.Mode != Mode.Quick || Filter.Length == 0) return command;
+        var assembly = $"tests/{Program}/bin/Release/net10.0/{Program}.dll";
+        var filter = selection.Filter ?? (IsInCI ? "Category!=Long" : "Category=Long");
 
-        var namespaces = Filter.Select(folder => $"FullyQualifiedName~{Name}.{folder}.");
-        return [.. command, "--filter", string.Join('|', namespaces)];
-    }
-
-    private string[] ScriptCommand()
-    {
-        var scriptAndArguments = Name.Split(':');
-        return ["bash", $"tests/scripts/{scriptAndArguments[0]}.sh", .. scriptAndArguments[1..]];
+        return
+        [
+            "dotnet", "test", assembly, "--nologo", "--logger", "console;verbosity=minimal", "--filter", filter,
+            "--blame-hang-timeout", "3m", "--blame-hang-dump-type", "none",
+            "--results-directory", "artifacts/test-results",
+        ];
     }
 
     private static Part Parse(string line)
     {
         var row = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (row is not [var name, var cpu, var duration, var runs, var use, var builds, .. var filter]
+        if (row is not [var name, var cpu, var duration, var runs, var use, var builds]
             || !int.TryParse(cpu, CultureInfo.InvariantCulture, out var cpuSeconds)
             || !int.TryParse(duration, CultureInfo.InvariantCulture, out var seconds)
             || !Enum.TryParse<When>(runs, ignoreCase: true, out var when)
@@ -80,7 +95,6 @@ internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When,
                 $"{Table}: '{line}' is not a valid row. Expected: name cpu seconds when kind needs.");
 
         string[] needs = builds == "-" ? [] : builds.Split(',');
-        return new(name, cpuSeconds, seconds, when, kind, name == SolutionBuild ? [] : [SolutionBuild, .. needs],
-            filter);
+        return new(name, cpuSeconds, seconds, when, kind, name == SolutionBuild ? [] : [SolutionBuild, .. needs]);
     }
 }

@@ -9,7 +9,7 @@ internal sealed class Report(CpuAccounts cpu)
     private const int CauseLinesMax = 12, CauseLineLengthMax = 300;
 
     private readonly bool _forbidsSkipping = Environment.GetEnvironmentVariable("KVSTORE_REQUIRE_INTEROP") == "1";
-    private readonly List<(string Name, Counts Counts, string[] Details)> _results = [];
+    private readonly List<(Outcome Outcome, Counts Counts, string[] Details)> _results = [];
 
     private int Seconds => (int)cpu.Elapsed.TotalSeconds;
 
@@ -46,43 +46,27 @@ internal sealed class Report(CpuAccounts cpu)
             Add(outcome, new(Passed: 1, Skipped: skipped), "passed", notes);
     }
 
-    /// <summary>An exceeded budget is no failure, because CPU time depends on the host.</summary>
-    public void PrintCpuTimes(Part[] table)
-    {
-        var (used, machine) = (cpu.SecondsByPart(), cpu.MachineSeconds);
-        Console.WriteLine($"{"CPU seconds",-30} {"used",6} {"budget",6}");
-        foreach (var part in table.Where(row => used.ContainsKey(row.Name)).OrderByDescending(row => used[row.Name]))
-        {
-            var seconds = Math.Round(used[part.Name]);
-            var remark = seconds > part.CpuSeconds ? "  over budget" : "";
-            Console.WriteLine($"{part.Name,-30} {seconds,6} {part.CpuSeconds,6}{remark}");
-        }
-        var sum = used.Values.Sum();
-        Console.WriteLine($"The parts used {sum:F0} CPU seconds, {sum / machine:0%} of the machine's {machine:F0}.");
+    public void AddNotRun(Part part) =>
+        Add(new(part.Name, 1, 0, []), new(Failed: 1), "FAILED", ["It did not run, because a build failed."]);
 
-        var capacity = cpu.Elapsed.TotalSeconds * Environment.ProcessorCount;
-        Console.WriteLine($"The cores were idle for {Math.Max(1 - machine / capacity, 0):0%} of the run.");
-    }
+    public Outcome? OutcomeOf(string name) => _results.Find(result => result.Outcome.Name == name).Outcome;
 
     /// <summary>Prints the totals, and returns the exit code of the run.</summary>
-    public int Finish(Part[] leftOut)
+    public int Finish()
     {
         var passed = _results.Sum(result => result.Counts.Passed);
         var failed = _results.Sum(result => result.Counts.Failed);
         var failedParts = _results.Where(result => result.Counts.Failed > 0).ToList();
 
         // The causes are repeated, because a CI service may keep only the end of the output.
-        foreach (var (name, _, details) in failedParts)
+        foreach (var (outcome, _, details) in failedParts)
             foreach (var line in CauseIn(details))
-                Console.WriteLine($"{name}| {line[..Math.Min(line.Length, CauseLineLengthMax)]}");
-        if (failed > 0) Console.WriteLine($"failed parts: {string.Join(' ', failedParts.Select(part => part.Name))}");
-        if (leftOut.Length > 0)
-            Console.WriteLine("These parts did not run, because a build failed or the time limit was near: "
-                + string.Join(' ', leftOut.Select(part => part.Name)));
+                Console.WriteLine($"{outcome.Name}| {line[..Math.Min(line.Length, CauseLineLengthMax)]}");
+        if (failed > 0)
+            Console.WriteLine($"failed parts: {string.Join(' ', failedParts.Select(part => part.Outcome.Name))}");
 
-        var skipped = _results.Sum(result => result.Counts.Skipped) + leftOut.Length;
-        Console.WriteLine($"total: {Seconds} s, {skipped} skipped");
-        Console.WriteLine($"{passed} passed, {failed} failed" + (leftOut.Length > 0 ? $", {skipped} skipped" : ""));
+        Console.WriteLine($"total: {Seconds} s, {_results.Sum(result => result.Counts.Skipped)} skipped");
+        Console.WriteLine($"{passed} passed, {failed} failed");
         return failed == 0 && passed > 0 ? 0 : 1;
     }
 
@@ -98,7 +82,7 @@ internal sealed class Report(CpuAccounts cpu)
     {
         lock (_results)
         {
-            _results.Add((outcome.Name, counts, [.. details]));
+            _results.Add((outcome, counts, [.. details]));
             Console.WriteLine($"{outcome.Name}: {status} in {outcome.Seconds} s, after {Seconds} s of the run");
             foreach (var line in details) Console.WriteLine(line);
         }

@@ -16,14 +16,13 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
 
     private readonly Dictionary<Task<Outcome>, Part> _running = [];
     private readonly HashSet<string> _succeeded = [];
-    private readonly List<Part> _tooLate = [];
+    private readonly string _solution = SolutionFilter.WriteFor(parts, launcher.RunDirectory);
 
     private IEnumerable<Part> UnfinishedSimulations =>
         _waiting.Concat(_running.Values).Where(part => part.Kind == PartKind.VirtualTime);
 
-    /// <summary>Returns the tests that did not run, because a build failed or the time limit was near.</summary>
     /// <exception cref="OperationCanceledException">The run was interrupted, and no part is running.</exception>
-    public async Task<Part[]> RunAsync()
+    public async Task RunAsync()
     {
         await launcher.ChoosePrioritiesAsync();
         try
@@ -35,7 +34,8 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
             // After an interruption, the other parts still need the run's directory to stop their nodes.
             await Task.WhenAll(_running.Keys);
         }
-        return [.. _tooLate.Concat(_waiting).Where(part => part.Kind != PartKind.Build)];
+
+        foreach (var part in _waiting.Where(part => part.Kind != PartKind.Build)) report.AddNotRun(part);
     }
 
     private void StartReadyParts()
@@ -43,14 +43,11 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
         while (_waiting.Find(part => IsBuilt(part) && HasLaneFor(part)) is { } part)
         {
             _waiting.Remove(part);
-            if (!EndsInTime(part))
-            {
-                _tooLate.Add(part);
-                continue;
-            }
 
             var niceness = part.Kind == PartKind.VirtualTime ? VirtualTimeNiceness : 0;
-            _running.Add(launcher.RunAsync(part.Name, niceness, part.Command(selection)), part);
+            var command = part.Command(selection, _solution);
+            if (part.Kind == PartKind.Build) launcher.Cpu.ChargeCompilerTo(part.Name);
+            _running.Add(launcher.RunAsync(part.Name, niceness, part.TimeLimit, command), part);
         }
     }
 
@@ -61,6 +58,7 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
         var part = _running[finished];
 
         _running.Remove(finished);
+        if (part.Kind == PartKind.Build) launcher.Cpu.ChargeCompilerTo(CpuAccounts.Compiler);
         if (outcome.ExitCode == 0) _succeeded.Add(part.Name);
 
         if (part.Kind == PartKind.Build) report.AddBuild(outcome);
@@ -87,30 +85,5 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
         };
 
         int Running(PartKind kind) => _running.Values.Count(other => other.Kind == kind);
-    }
-
-    /// <summary>
-    /// A part must also leave time for what follows it. The parts in real time can keep the cores busy until they end.
-    /// The simulations then catch up at full speed, and the parts that run alone come last.
-    /// </summary>
-    private bool EndsInTime(Part part)
-    {
-        if (selection.Limit is not { } limit) return true;
-
-        var aloneSeconds = _waiting.Where(other => other.Kind == PartKind.Alone).Sum(other => other.Seconds);
-        var seconds = part.Kind switch
-        {
-            PartKind.Alone => part.Seconds,
-            PartKind.VirtualTime => part.CpuSeconds + aloneSeconds,
-            _ => part.Seconds + (SimulationBacklog() / VirtualTimeLanes) + aloneSeconds,
-        };
-        return launcher.Cpu.Elapsed + TimeSpan.FromSeconds(seconds) < limit;
-    }
-
-    /// <summary>The CPU seconds that the unfinished parts in virtual time still need, by their budgets.</summary>
-    private double SimulationBacklog()
-    {
-        var used = launcher.Cpu.SecondsByPart();
-        return UnfinishedSimulations.Sum(part => Math.Max(part.CpuSeconds - used.GetValueOrDefault(part.Name), 0));
     }
 }

@@ -1,66 +1,90 @@
-using System.Globalization;
-
 namespace KvStore.TestRunner;
 
-internal enum Mode { Quick, Named, All, Full }
-
-/// <summary>The parts and the mode that the command line asks for.</summary>
-internal sealed record Selection(Mode Mode, string[] Words)
+/// <summary>The parts and the options that the command line asks for.</summary>
+/// <param name="Run">The quick run, CI or a long group.</param>
+/// <param name="Words">If there are any, only the run's parts whose names contain one of them are selected.</param>
+/// <param name="Filter">An expression for <c>dotnet test</c>, which replaces the choice by category.</param>
+internal sealed record Selection(When Run, string[] Words, string? Filter, bool RunsAnalyzers)
 {
-    /// <summary>A part that would end after this time does not start. Only .ci/run sets a limit.</summary>
-    public TimeSpan? Limit { get; } = Number("KV_TEST_MINUTES") is > 0 and var minutes
-        ? TimeSpan.FromMinutes(minutes) : null;
+    private static readonly When[] LongGroups = [When.Packages, When.Users, When.Faults, When.Search];
 
-    public string Solution => Mode == Mode.Quick ? "tests/Tests.slnf" : "KvStore.sln";
+    public bool IsLong => LongGroups.Contains(Run);
 
-    public bool RunsAnalyzers => Mode is Mode.All or Mode.Full;
-
-    /// <summary>Returns null if an option is unknown or misplaced.</summary>
-    /// <exception cref="FormatException">An environment variable is invalid.</exception>
-    public static Selection? Parse(string[] arguments)
+    /// <exception cref="FormatException">An option is unknown, or lacks its value.</exception>
+    public static Selection Parse(string[] arguments)
     {
-        var hasFullSize = Environment.GetEnvironmentVariable("KV_TEST_SIZE") == "full";
-        Selection selection = arguments switch
-        {
-            [] => new(Mode.Quick, []),
-            ["--all", .. var words] => new(hasFullSize ? Mode.Full : Mode.All, words),
-            ["--full", .. var words] => new(Mode.Full, words),
-            _ => new(Mode.Named, arguments),
-        };
-        return selection.Words.Any(word => word.StartsWith('-')) ? null : selection;
+        var selection = new Selection(When.Quick, [], null, RunsAnalyzers: false);
+        while (arguments.Length > 0)
+            (selection, arguments) = arguments switch
+            {
+                ["--all", .. var rest] when selection.Run == When.Quick =>
+                    (selection with { Run = When.CI, RunsAnalyzers = true }, rest),
+                ["--long", var group, .. var rest] when selection.Run == When.Quick =>
+                    (selection with { Run = GroupNamed(group) }, rest),
+                ["--filter", var filter, .. var rest] => (selection with { Filter = filter }, rest),
+                ["--analyze", .. var rest] => (selection with { RunsAnalyzers = true }, rest),
+                [[not '-', ..] word, .. var rest] => (selection with { Words = [.. selection.Words, word] }, rest),
+                _ => throw new FormatException(
+                    $"Invalid arguments: {string.Join(' ', arguments)}. Run tools/test --help for the usage."),
+            };
+
+        var namesParts = selection is { Run: When.Quick, Words.Length: > 0 };
+        return namesParts ? selection with { Run = When.CI } : selection;
     }
 
+    /// <summary>Whether the part belongs to the run, whatever the words select.</summary>
+    public bool Includes(Part part) => part.When == Run || (Run == When.CI && part.IsInCI);
+
     /// <summary>Returns the selected tests, and the builds that they need.</summary>
+    /// <exception cref="FormatException">A word selects nothing.</exception>
     public Part[] PartsOf(Part[] table)
     {
-        Part[] tests = [.. table.Where(part => part.Kind != PartKind.Build && Selects(part))];
+        Part[] candidates = [.. table.Where(part => part.Kind != PartKind.Build && (Filter is null || part.IsProject))];
+        foreach (var word in Words) RequireMatch(word, candidates);
+
+        Part[] tests = [.. candidates.Where(part => Includes(part) && IsNamed(part))];
         return [.. tests.SelectMany(BuildsFor).Distinct(), .. tests];
+
+        bool IsNamed(Part part) => Words.Length == 0 || Words.Any(word => Matches(part, word));
 
         IEnumerable<Part> BuildsFor(Part part) =>
             table.Where(row => part.Needs.Contains(row.Name)).SelectMany(build => BuildsFor(build).Append(build));
     }
 
-    /// <summary>Sets the variables from which the builds, tests and scripts learn the mode.</summary>
+    /// <summary>Sets the variables from which the builds, tests and scripts learn which programs to use.</summary>
     public void SetEnvironment()
     {
         // Only the build of the solution runs the analyzers, and it says so on its command line.
         Environment.SetEnvironmentVariable("RunAnalyzers", "false");
-        if (Mode == Mode.Quick) Environment.SetEnvironmentVariable("KV_PROGRAMS", "solution");
-        if (Mode == Mode.Full) Environment.SetEnvironmentVariable("KV_TEST_SIZE", "full");
-        if (Mode is not (Mode.All or Mode.Full)) return;
+        Environment.SetEnvironmentVariable("KV_PROGRAMS", IsLong ? null : "solution");
+        if (!IsLong) return;
+
         Environment.SetEnvironmentVariable("KV_NATIVE_SYMBOLS", "no");
         if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable("KV_NATIVE")))
             Environment.SetEnvironmentVariable("KV_NATIVE", "yes");
     }
 
-    private bool Selects(Part test) => Words.Length > 0
-        ? Words.Any(word => test.Name.Contains(word, StringComparison.Ordinal))
-        : Mode != Mode.Quick || test.When == When.Quick;
+    private static bool Matches(Part part, string word) => part.Name.Contains(word, StringComparison.Ordinal);
 
-    private static int? Number(string variable) => Environment.GetEnvironmentVariable(variable) switch
+    private static string NameOf(When group) => $"{group}".ToLowerInvariant();
+
+    private static When GroupNamed(string name) => Array.FindIndex(LongGroups, group => NameOf(group) == name) switch
     {
-        null or "" => null,
-        var text => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? number : throw new FormatException($"{variable}: '{text}' is not a whole number."),
+        >= 0 and var index => LongGroups[index],
+        _ => throw new FormatException(
+            $"'{name}' is not a long group. Expected one of: {string.Join(", ", LongGroups.Select(NameOf))}."),
     };
+
+    private void RequireMatch(string word, Part[] candidates)
+    {
+        var matches = Array.FindAll(candidates, part => Matches(part, word));
+        if (matches.Any(Includes)) return;
+
+        var kind = Filter is null ? "row" : "test project";
+        if (matches is not [var elsewhere, ..])
+            throw new FormatException($"No {kind} of {Part.Table} matches '{word}'.");
+
+        var option = elsewhere.IsInCI ? "" : $"--long {NameOf(elsewhere.When)} ";
+        throw new FormatException($"{elsewhere.Name} belongs to another run. Use: tools/test {option}{word}");
+    }
 }

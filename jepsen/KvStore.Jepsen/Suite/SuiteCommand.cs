@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Suite;
 /// </summary>
 internal static class SuiteCommand
 {
-    public const string Usage = "suite [GROUP] [--seed N] [--full]";
+    public const string Usage = "suite [GROUP] [--seed N]";
     private const int SeedMax = 1_000_000_000;
 
     /// <summary>Whether a run exposes a violation depends on the timing of real processes, so it is repeated.</summary>
@@ -22,7 +22,6 @@ internal static class SuiteCommand
         TableOption = Line.Text("--table"),
         PreviousOption = Line.Text("--previous"),
         PlantedOption = Line.Text("--planted");
-    private static readonly Option<bool> FullOption = Line.Flag("--full");
 
     /// <returns>The exit code: 0 if every run had its expected outcome, otherwise 1.</returns>
     /// <exception cref="UsageException">An option or a line of the table is invalid.</exception>
@@ -40,7 +39,6 @@ internal static class SuiteCommand
         // A run's seed depends on its position in the whole table, so it is the same when its group runs alone.
         foreach (var (index, run) in table.Index().Where(row => group is null || row.Item.Group == group))
         {
-            if (run.IsFullSize && !parsed.GetValue(FullOption)) continue;
             var line = string.Join(' ', run.Command);
             var command = run.Command.Select(word => word switch
             {

@@ -9,9 +9,6 @@ namespace KvStore.Jepsen.Suite;
 /// <param name="Command">The fault runner's command and its options.</param>
 internal sealed record SuiteRun(string Group, SuiteCondition Condition, string[] Command)
 {
-    /// <summary>Whether the line begins with '+', which leaves the run to <c>tools/soak tests</c>.</summary>
-    public bool IsFullSize { get; private init; }
-
     /// <exception cref="UsageException">A line is malformed.</exception>
     public static List<SuiteRun> Parse(IEnumerable<string> lines) =>
     [
@@ -19,7 +16,7 @@ internal sealed record SuiteRun(string Group, SuiteCondition Condition, string[]
            where !string.IsNullOrWhiteSpace(line) && !line.StartsWith('#')
            select line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var name, var condition, _, ..] words
                && Enum.TryParse<SuiteCondition>(condition, ignoreCase: true, out var parsed)
-               ? new SuiteRun(name.TrimStart('+'), parsed, words[2..]) { IsFullSize = name[0] == '+' }
+               ? new SuiteRun(name, parsed, words[2..])
                : throw new UsageException($"'{line}': expected a group, then pass, root or violation, then a command"),
     ];
 

@@ -28,13 +28,6 @@ public sealed class SuiteTests : IDisposable
         Assert.Contains("FAILED: tools/jepsen run --nemesis snow --seed 7.", _output.ToString());
     }
 
-    [Fact]
-    public async Task A_run_at_full_size_takes_place_only_on_request()
-    {
-        Assert.Equal(0, await RunAsync(["+a pass run --nemesis hail"], "a"));
-        Assert.Equal(1, await RunAsync(["+a pass run --nemesis hail"], "a", "--full"));
-    }
-
     [Theory]
     [InlineData("a pass run --server {planted}", "a", 0, "skipped run --server {planted}")]
     [InlineData("a pass run", "b", 2, "b: there is no such group; expected one of a")]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Starts three encrypted nodes, fills them, kills them, and backs them up. Linux then opens their data and the backup.
-# With KV_TEST_SIZE=full, kvctl check first tests a temporary cluster.
+# Before that, kvctl check tests a temporary cluster.
 # It must run in a network namespace of its own.
 # usage: cluster.sh portable|wine KVCTL
 set -euo pipefail
@@ -9,7 +9,7 @@ set -euo pipefail
 . "$root/tests/scripts/support/checks.sh"
 platform=$1 program=$2 subject=$1
 # A group's index takes its first huge page at about 32,000 keys.
-if [ "${KV_TEST_SIZE:-}" = full ]; then keys=200000 killed="1 2 3"; else keys=40000 killed=1; fi
+keys=40000
 ip link set lo up
 home=$(mktemp -d)
 mkdir "$home/Zoë's files"
@@ -47,12 +47,10 @@ else
   trap clean_up EXIT
 fi
 
-if [ "${KV_TEST_SIZE:-}" = full ]; then
-  check_passes
-  [ "$platform" != wine ] || grep -q '^Left out: pause' out || fail "the check does not name the fault that it left out"
-  check_finds_stale_reads
-  [ -z "$(find "${WINEPREFIX:-$home}" -name 'kvstore-check-*')" ] || fail "the check has left its directory behind"
-fi
+check_passes
+[ "$platform" != wine ] || grep -q '^Left out: pause' out || fail "the check does not name the fault that it left out"
+check_finds_stale_reads
+[ -z "$(find "${WINEPREFIX:-$home}" -name 'kvstore-check-*')" ] || fail "the check has left its directory behind"
 
 head -c 32 /dev/urandom | base64 >master.key
 up --encryption-key-file master.key "${options[@]}"
@@ -64,7 +62,7 @@ megabytes=$(du -s --apparent-size --block-size=MB .kvstore | tr -dc 0-9)
 
 seq -w "$keys" | sed 's|.*|{"key":"key/&","value":"value &"}|' >lines
 run import <lines
-for node in $killed; do
+for node in 1 2 3; do
   run local kill "$node"
   run put "without/$node" "grüß $node"
   up

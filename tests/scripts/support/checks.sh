@@ -1,9 +1,7 @@
 # The checks of a temporary cluster that every installation must pass. The array tested holds its kvctl command.
 # shellcheck disable=SC2154 # The script that sources this file sets tested.
 
-# The tests of a release use the default duration.
 check_options=(--time 8s)
-[ "${KV_TEST_SIZE:-}" != full ] || check_options=()
 
 check_passes() {
   exits_with 0 "${tested[@]}" check "${check_options[@]}"
