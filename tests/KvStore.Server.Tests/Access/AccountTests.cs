@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client;
-using KvStore.Client.Internal.Transport;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using static KvStore.Server.Tests.Access.UserCluster;
@@ -151,7 +150,7 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
         var (options, invoker) = (cluster.Authority.ClientOptions(root), cluster.Dial(root).Intercept(deadlines));
         options.Timeout = TimeSpan.FromHours(1);
         await using var client =
-            new KvClient([cluster.Homes[0].Options.ClientAddress], options, _ => new InProcessChannel(invoker));
+            new KvClient([cluster.Homes[0].Options.ClientAddress], options, _ => new InvokerChannel(invoker));
         var began = DateTime.UtcNow;
 
         await client.Users.AddAsync("patient", Password);
@@ -169,6 +168,11 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
 
     internal static async Task RefusedAsync<T>(Task call, string why) where T : KvException =>
         Assert.Contains(why, (await Assert.ThrowsAsync<T>(() => call)).Message, StringComparison.Ordinal);
+
+    private sealed class InvokerChannel(CallInvoker invoker) : ChannelBase("intercepted")
+    {
+        public override CallInvoker CreateCallInvoker() => invoker;
+    }
 
     private sealed class AddUserDeadlines : Interceptor
     {
