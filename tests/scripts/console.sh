@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks the types of the web console's scripts, lints them, and tests the console and the checker's report in Chromium.
+# Tests the web console in Chromium, and checks the types of its scripts and lints them.
+# usage: tests/scripts/console.sh [long]    the long form has the other pages, and the checker's report
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"
@@ -8,12 +9,14 @@ for program in node npm chromium strace nft; do
   command -v $program >/dev/null || { echo "skipped console: $program is missing (tests/console/install-tools.sh)"; exit 0; }
 done
 "${unshare[@]}" --net true 2>/dev/null || { echo "skipped console: no network namespace can be made here"; exit 0; }
+
+if [ "${1:-}" = long ]; then
+  build_jepsen
+  for page in records jobs diagnosis report; do ./run --test-reporter=spec $page.test.js; done
+  exit
+fi
+
 ./run --test-reporter=spec console.test.js
-./run --test-reporter=spec records.test.js
-./run --test-reporter=spec jobs.test.js
-./run --test-reporter=spec diagnosis.test.js
-build_jepsen
-./run --test-reporter=spec report.test.js
 node_modules/.bin/tsc
 cd ../..
 tests/console/node_modules/.bin/oxlint --deny-warnings tests/console src/KvStore.Server/WebConsole/Assets

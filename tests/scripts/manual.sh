@@ -5,7 +5,9 @@
 #   exit code N     The command exits with N.
 #   until Ctrl-C    The command prints something, and exits with 0 when it is interrupted.
 # For long runs, and for commands in the text of a page, the script only checks that their options exist.
-# With KV_TEST_SIZE=full, it also makes a short run of each simulation except the stack and the metamorphic comparison.
+# usage: tests/scripts/manual.sh            the pages for newcomers, the README and all C# snippets
+#        tests/scripts/manual.sh --rest     the commands of all other pages
+#        tests/scripts/manual.sh PAGE...    the commands of these pages
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
@@ -23,7 +25,7 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   touch -c "$jepsen_dll" "$simulation_dll" "$metamorphic_dll"
   snippets=$(mktemp -d)
   trap 'rm -rf "$snippets"' EXIT
-  [ $# -gt 0 ] || "$root/tests/scripts/manual/build-snippets.sh" "$snippets"
+  [[ ${1:-} == *.md ]] || "$root/tests/scripts/manual/build-snippets.sh" "$snippets"
   # A developer may have a cluster running on the manual's ports, so the script uses its own network namespace.
   KVSTORE_ALONE=$snippets/bin/$configuration/net10.0/snippets "${unshare[@]}" --net bash "$0" "$@"
   exit
@@ -56,9 +58,9 @@ run_snippets() { setsid --wait "$snippets" "$@"; }
 # elsewhere COMMAND: true if this script does not run the command. Each line names the reason or the test that runs it.
 elsewhere() {
   case $1 in
-    "tools/soak tests") ;;                                     # It runs tools/test.
+    "tools/soak tests") ;;                                     # It runs all xunit tests.
     tools/test*) ;;                                            # It runs this script.
-    "tools/up --native"*) ;;                                   # tools/test --all builds the same programs.
+    "tools/up --native"*) ;;                                   # The long groups build the same programs.
     tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # These need minutes on an idle machine.
     tools/dev/check-power*) ;;                                 # It runs kvctl check for 20 minutes.
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh tests these.
@@ -67,16 +69,16 @@ elsewhere() {
     "kvctl doctor"*) ;;                                        # doctor.sh runs it. A busy machine is a problem.
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
-    "kvctl check"*|"tools/kvctl check"*) ;;                    # check.sh tests these.
+    "kvctl check"*|"tools/kvctl check"*) ;;                    # local-check.sh and check.sh test these.
     *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted run these.
-    "tools/jepsen suite"*) ;;                                  # tools/test --full runs this.
+    "tools/jepsen suite"*) ;;                                  # The parts faults-* run this.
     *) return 1 ;;
   esac
 }
 
 # options_exist COMMAND: checks the options of a long-running command without running it in full. A fault-injection run
 # gets a server path that does not exist, and must fail only for that reason. A simulator gets --help, with which
-# it still rejects invalid options. At the full size, a simulation is cut to one second instead.
+# it still rejects invalid options.
 options_exist() {
   local words code=0
   read -ra words <<<"$1"
@@ -84,16 +86,9 @@ options_exist() {
   case $1 in
     # simulation.sh, stack.sh, disks.sh and fuzzing.sh run the short forms of these commands.
     "tools/soak simulation"*|"tools/soak stack"*|"tools/soak disks"*|"tools/soak fuzz"*) return ;;
-    "tools/simulate metamorphic "[a-z]*) [ "${KV_TEST_SIZE:-}" = full ] || words+=(--help) ;;
     tools/simulate\ metamorphic*|tools/simulate\ stack*|tools/simulate\ disks*) words+=(--help) ;;
-    # This copy of the checkout has no history from which to build an earlier release.
-    "tools/soak comparison"*) read -ra words <<<"${1/--release ?.?.?/}"; words+=(--previous "$server" --server "$home/none") ;;
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
-    tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
-      case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac
-      [ "${KV_TEST_SIZE:-}" = full ] || words+=(--help)
-      echo "${words[*]:1}" >>"$home/simulations"
-      return ;;
+    tools/simulate*) echo "${words[*]:1} --help" >>"$home/simulations"; return ;;
     *) return ;;
   esac
   (cd "$checkout" && "${words[@]}") >"$home/out" 2>"$home/err" </dev/null || code=$?
@@ -172,26 +167,29 @@ run_first_program() {
 
 cd "$checkout"
 commands=0
-first_pages=""
+first_pages=$(sed -nE 's|^[0-9]+\. [^(]*\(([^)]*)\).*|docs/\1|p' "$root/docs/README.md")
+[ "$(wc -l <<<"$first_pages")" -eq 11 ] || fail "docs/README.md does not list eleven pages"
+case ${1:-} in
+  "") pages=README.md ;;
+  --rest) pages=$(cd "$root" && { find docs -name '*.md' | sort; ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md; } |
+    grep -vxF -e "$first_pages" -e docs/operating/s3.md) ;; # s3.sh tests that page against an S3 store.
+  *) pages=$* ;;
+esac
+
 if [ $# -eq 0 ]; then
-  first_pages=$(sed -nE 's|^[0-9]+\. [^(]*\(([^)]*)\).*|docs/\1|p' "$root/docs/README.md")
-  [ "$(wc -l <<<"$first_pages")" -eq 11 ] || fail "docs/README.md does not list eleven pages"
+  # Nothing is started or reset between these pages, because a reader would not do so either.
+  for page in $first_pages; do
+    run_blocks
+    [ "$page" != docs/start/client.md ] || run_first_program
+  done
+  tools/down --wipe >"$home/out" 2>"$home/err"
 fi
-# Nothing is started or reset between these pages, because a reader would not do so either.
-for page in $first_pages; do
-  run_blocks
-  [ "$page" != docs/start/client.md ] || run_first_program
-done
-tools/down --wipe >"$home/out" 2>"$home/err"
 # Use small WAL segments, because the other pages start dozens of nodes and each node fills two segments with zeros.
 export KVSTORE_WalSegmentMebibytes=8
-# shellcheck disable=SC2048 # The paths of pages have no spaces.
-for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
-  ! grep -qxF "$page" <<<"$first_pages" || continue
+for page in $pages; do
   case $page in docs/operating/containers.md) continue ;; esac # container.sh tests this page.
   case $page in docs/operating/kubernetes.md) continue ;; esac # chart.sh tests this page.
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac
-  case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh tests this page against an S3 store.
   if grep -q '^```sh$' "$root/$page"; then
     case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in
       # A page that begins with tools/up expects a new cluster.
@@ -210,8 +208,8 @@ if [ -s "$home/simulations" ]; then
   [ $code -eq 0 ] || fail "exit code $code"
 fi
 echo "= $commands commands"
+[[ ${1:-} == *.md ]] || [ $commands -ge 40 ] || fail "so few commands were found"
 [ $# -eq 0 ] || exit 0
-[ $commands -ge 40 ] || fail "so few commands were found"
 page="the pieces of C#"
 tools/up >"$home/out" 2>"$home/err"
 run_snippets >"$home/out" 2>"$home/err" || fail "exit code $?"
