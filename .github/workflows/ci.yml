@@ -6,8 +6,8 @@ on:
   pull_request:
   workflow_call:
     inputs:
-      size:
-        description: With "full", the tests use all their seeds, sizes and variants.
+      group:
+        description: A long group of tools/test, which then runs instead of the parts of CI.
         type: string
 
 permissions:
@@ -19,11 +19,11 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.size && 240 || 90 }}
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # The compatibility tests build earlier releases from the history.
+          fetch-depth: 0 # The compatibility tests build the previous release from the history.
           persist-credentials: false
       - uses: actions/setup-dotnet@v6
         with:
@@ -32,20 +32,21 @@ jobs:
         with:
           init-shell: none
       # The fault tests need root for network namespaces and loop devices.
-      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT,KV_TEST_SIZE env "PATH=$PATH" .ci/run
+      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT env "PATH=$PATH" .ci/run ${GROUP:+--long "$GROUP"}
         env:
-          KV_TEST_SIZE: ${{ inputs.size }}
+          GROUP: ${{ inputs.group }}
       - if: failure()
         run: sudo chmod -R a+rX .
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: failed-fault-runs
+          name: failed-fault-runs-${{ inputs.group || 'ci' }}
           path: jepsen/results
           if-no-files-found: ignore
 
   # Arm64 reorders loads and stores that x64 keeps in order. Only tests with real threads can observe that.
   arm64:
+    if: ${{ !inputs.group }}
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 30
     env:

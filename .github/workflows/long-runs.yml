@@ -12,10 +12,14 @@ env:
   DOTNET_CLI_TELEMETRY_OPTOUT: 1
 
 jobs:
-  full:
+  groups:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [packages, users, faults, search]
     uses: ./.github/workflows/ci.yml
     with:
-      size: full
+      group: ${{ matrix.group }}
 
   soak:
     runs-on: ubuntu-24.04
@@ -23,7 +27,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        kind: [simulation, stack, ageing]
+        kind: [simulation, stack, ageing, tests]
     steps:
       - uses: actions/checkout@v7
         with:

@@ -12,9 +12,13 @@ env:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ["", packages, users, faults, search] # The empty name runs the parts of CI.
     uses: ./.github/workflows/ci.yml
     with:
-      size: full
+      group: ${{ matrix.group }}
 
   build:
     needs: test

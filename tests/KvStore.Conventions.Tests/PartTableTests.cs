@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using System.Globalization;
 
 namespace KvStore.Conventions.Tests;
 
@@ -7,39 +7,80 @@ public sealed class PartTableTests
 {
     private static readonly string Tests = Path.Combine(Repository.Root, "tests");
 
-    private static readonly string[][] Rows =
+    private static readonly Row[] Rows =
     [
-        .. File.ReadLines(Path.Combine(Tests, "parts.txt")).Where(line => line is [not '#', ..])
-            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Where(row => row[4] != "Build"),
+        .. from cells in CellsOf("tests/parts.txt")
+           select new Row(cells[0], int.Parse(cells[1], CultureInfo.InvariantCulture), cells[3], cells[4],
+               cells[5].Split(',')),
     ];
 
+    private static readonly string[] Names = [.. Rows.Where(row => row.Kind != "Build").Select(row => row.Name)];
+
+    /// <summary>These limits never rise. A new part goes into a long group, or displaces another part.</summary>
+    [Theory]
+    [InlineData("quick", 560)]
+    [InlineData("quick ci", 3600)]
+    [InlineData("packages", 2400)]
+    [InlineData("users", 2400)]
+    [InlineData("faults", 2400)]
+    [InlineData("search", 2400)]
+    public void The_budgets_of_a_run_stay_within_its_limit(string runs, int limit) =>
+        Assert.InRange(Rows.Where(row => runs.Split(' ').Contains(row.When)).Sum(row => row.CpuSeconds), 1, limit);
+
     [Fact]
-    public void Every_test_project_script_release_and_group_of_fault_runs_has_one_row_in_parts_txt()
+    public void Only_the_native_build_is_outside_these_limits() =>
+        Assert.Equal(["programs"],
+            Rows.Where(row => row.When is not ("quick" or "ci" or "packages" or "users" or "faults" or "search"))
+                .Select(row => row.Name));
+
+    [Fact]
+    public void A_part_of_CI_needs_only_builds_that_CI_pays_for()
+    {
+        var unpaid = Rows.Where(row => row is { Kind: "Build", IsInCI: false }).Select(row => row.Name);
+
+        Assert.Empty(Rows.Where(row => row.IsInCI).SelectMany(row => row.Needs).Intersect(unpaid));
+    }
+
+    [Fact]
+    public void No_part_runs_twice() => Assert.Equal(Names.Distinct(), Names);
+
+    [Fact]
+    public void Every_test_project_script_and_group_of_fault_runs_has_a_row()
     {
         var projects = Directory.GetDirectories(Tests, "*.Tests").Select(Path.GetFileName);
         var scripts = Directory.GetFiles(Path.Combine(Tests, "scripts"), "*.sh")
-            .Select(Path.GetFileNameWithoutExtension).Where(name => name != "releases");
-        var releases = Directory.GetDirectories(Path.Combine(Tests, "releases"))
-            .Select(folder => $"releases:{Path.GetFileName(folder)}");
-        var groups = File.ReadLines(Path.Combine(Repository.Root, "jepsen", "suite.txt"))
-            .Where(line => line is [not '#', ..]).Select(line => $"faults-{line.Split(' ')[0].TrimStart('+')}");
+            .Select(Path.GetFileNameWithoutExtension);
+        var groups = CellsOf("jepsen/suite.txt").Select(cells => $"faults-{cells[0]}");
 
-        Assert.Equal(projects.Concat(scripts).Concat(releases).Union(groups).Order(StringComparer.Ordinal),
-            Rows.Select(row => row[0]).Order(StringComparer.Ordinal));
+        AssertSameSet(projects.Concat(scripts).Concat(groups), Names.Select(name => name.Split(':')[0]));
     }
 
     [Fact]
-    public void The_quick_run_builds_exactly_its_test_projects()
+    public void Every_release_has_a_row() =>
+        AssertSameSet(CellsOf("tests/releases/commits").Select(cells => $"releases:{cells[0]}"),
+            Names.Where(name => name.StartsWith("releases:", StringComparison.Ordinal)));
+
+    [Fact]
+    public void Every_project_runs_in_CI_and_its_long_tests_run_in_a_long_group()
     {
-        var built = Regex.Matches(File.ReadAllText(Path.Combine(Tests, "Tests.slnf")), @"([\w.]+\.Tests)\.csproj");
-        Assert.Equal(
-            Rows.Where(row => row[3] == "quick" && row[0].EndsWith(".Tests", StringComparison.Ordinal))
-                .Select(row => row[0]).Order(StringComparer.Ordinal),
-            built.Select(match => match.Groups[1].Value).Order(StringComparer.Ordinal));
+        var projects = Directory.GetDirectories(Tests, "*.Tests").Select(folder => Path.GetFileName(folder)).ToList();
+        var withLongTests = projects.Where(project => Repository.Sources($"tests/{project}")
+            .Any(source => source.Lines.Any(line => line.Contains("[Trait(\"Category\", \"Long\")]"))));
+
+        var projectRows = Rows.Where(row => projects.Contains(row.Name.Split(':')[0])).ToLookup(row => row.IsInCI);
+        AssertSameSet(projects, projectRows[true].Select(row => row.Name));
+        AssertSameSet(withLongTests.Select(project => $"{project}:long"), projectRows[false].Select(row => row.Name));
     }
 
-    [Fact]
-    public void Every_namespace_of_a_filter_exists() =>
-        Assert.All(Rows.SelectMany(row => row[6..].Select(folder => Path.Combine(Tests, row[0], folder))),
-            folder => Assert.True(Directory.Exists(folder), folder));
+    private static void AssertSameSet(IEnumerable<string?> expected, IEnumerable<string> actual) =>
+        Assert.Equal(expected.Distinct().Order(StringComparer.Ordinal),
+            actual.Distinct().Order(StringComparer.Ordinal));
+
+    private static IEnumerable<string[]> CellsOf(string table) => File.ReadLines(Path.Combine(Repository.Root, table))
+        .Where(line => line is [not '#', ..]).Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+
+    private sealed record Row(string Name, int CpuSeconds, string When, string Kind, string[] Needs)
+    {
+        public bool IsInCI => When is "quick" or "ci";
+    }
 }

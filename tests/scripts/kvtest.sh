@@ -16,25 +16,26 @@ mkdir -p bin tools tests/scripts
 cat >tests/parts.txt <<'END'
 # A comment and an empty line
 
-setup 9 0 all Build -
-build 0 0 quick Build -
-programs 0 30 quick Build -
-previous 0 10 all Build -
-planted 0 20 all Build -
+setup 9 0 ci Build -
+build 0 0 ci Build -
+programs 0 30 shared Build -
+previous 4 10 ci Build -
+planted 0 20 ci Build -
 KvStore.Raft.Tests 0 0 quick VirtualTime -
-KvStore.Server.Tests 0 0 quick RealTime - Http Tls
+KvStore.Server.Tests 0 0 ci RealTime -
+KvStore.Server.Tests:long 0 0 users RealTime -
 KvStore.Failing.Tests 0 0 quick RealTime -
 KvStore.Crashing.Tests 0 0 quick RealTime -
-KvStore.Empty.Tests 0 0 all RealTime -
-faults-upgrade 0 600 all Alone programs,previous
-faults-alone 0 0 all Alone programs
-faults-quick 0 0 quick RealTime programs
-faults-planted 0 0 all RealTime programs,planted
+KvStore.Empty.Tests 0 0 ci RealTime -
+faults-upgrade 0 600 ci Alone previous
+faults-quick 0 0 quick RealTime -
+faults-alone 0 0 faults Alone programs
+faults-planted 0 0 faults RealTime programs,planted
 END
 cat >tools/lib.sh <<'END'
 step() { echo "$KV_PART $*" >>events; [ "$KV_PART" != "$BROKEN" ]; }
 tune_compilers() { :; }
-build_for_tests() { step "$@"; }
+build_for_tests() { step "$(if [ -f "$1" ]; then grep -oP '/KvStore\.\K\w+(?=[.\w]*csproj)' "$1" | xargs; else echo "$1"; fi) $2"; }
 build_product() { step; }
 build_previous_release() { step; }
 build_planted_programs() { step; }
@@ -45,7 +46,7 @@ case $2 in
   *Failing*) echo "  Failed A_test"; echo "the reason"; seq 20; echo "Failed: 2, Passed: 1, Skipped: 0"; exit 1 ;;
   *Crashing*) echo "Failed: 0, Passed: 1, Skipped: 0"; kill -9 $$ ;;
   *Empty*) ;;
-  *) [ -z "$6" ] || echo "$6 $7" >>events; echo "Passed!  - Failed:     0, Passed:    10, Skipped:     1" ;;
+  *) echo "$*" >arguments; echo "Passed!  - Failed:     0, Passed:    10, Skipped:     1" ;;
 esac
 END
 printf '#!/bin/sh\necho "$2 $KV_BUSY_MACHINE" >>events\n' >tools/jepsen
@@ -53,12 +54,12 @@ chmod +x bin/dotnet tools/jepsen
 # fake NAME SCRIPT [COLUMNS]
 fake() {
   printf '. %q\n%s\n' "$root/tests/scripts/support/assertions.sh" "$2" >"tests/scripts/${1%:*}.sh"
-  echo "$1 ${3:-0 0 all RealTime programs}" >>tests/parts.txt
+  echo "$1 ${3:-0 0 ci RealTime -}" >>tests/parts.txt
 }
-fake planted-bugs 'grep -q "^planted" events' "0 0 all VirtualTime planted"
-fake releases:0.1.0 'echo "= release $1"'
-fake three-nodes 'echo "= mode $KV_PROGRAMS,$KV_NATIVE,$KV_TEST_SIZE,$RunAnalyzers"' "0 0 quick RealTime programs"
-fake long true "0 2000 all RealTime -"
+fake planted-bugs 'grep -q "^planted" events' "0 0 ci VirtualTime planted"
+mode='echo "= mode $KV_PROGRAMS,$KV_NATIVE,$RunAnalyzers,$*"'
+fake mode "$mode"
+fake mode:first:second "$mode" "0 0 users RealTime programs"
 fake skipping 'echo "skipped a check"'
 fake crashing 'kill -9 $$'
 fake signals 'for signal in INT PIPE; do sh -c "kill -$signal \$\$"; echo "= $signal $?"; done; echo "= $(ulimit -Sn) files"'
@@ -73,80 +74,82 @@ fake wrong-wait 'within 0 false; true'
 run() { : >events; exits_with "$1" "${kvtest[@]}" "${@:3}"; same "$(tail -n 1 out)" "$2" "the last line"; }
 printed() { local line; for line in "$@"; do grep -qx "$line" out || fail "this line is missing: $line"; done; }
 
-left_out() { sed -n 's/^These parts did not run, because .*: //p' out; }
+KV_OPEN_FILES=500 run 1 "28 passed, 10 failed" --all
+printed "the reason" "the logs" "skipped a check" "total: .* 3 skipped" "= mode solution,,false," "= INT 130" "= PIPE 141" "= 500 files"
+printed "KvStore.Failing.Tests| the reason" "wrong-same| the logs"
+same "$(grep -v '^quick yes' events | xargs)" "build KvStore.sln true planted previous upgrade"
+run 0 "2 passed, 0 failed" --all planted mode
 
-KV_OPEN_FILES=500 run 1 "32 passed, 10 failed" --all
-printed "the reason" "the logs" "skipped a check" "total: .* 3 skipped" "= mode ,yes,,false" "= INT 130" "= PIPE 141" "= 500 files"
-printed "KvStore.Failing.Tests| the reason" "wrong-same| the logs" "long: passed .*" "= release 0.1.0"
-same "$(left_out)" ""
-order() { grep -vE '^(quick|planted) yes' events | xargs; }
-same "$(order)" "build KvStore.sln true programs planted previous upgrade yes alone"
-KV_TEST_SIZE=full run 1 "32 passed, 10 failed" --all
-printed "= mode ,yes,full,false"
-run 0 "3 passed, 0 failed" --all planted long
+# A long group has native programs, and repeats no part of CI. Only a part that runs alone has an idle machine.
+run 0 "11 passed, 0 failed" --long users
+printed "= mode ,yes,false,first second"
+matches "$(cat arguments)" "KvStore.Server.Tests.dll .* --filter Category=Long --blame-hang-timeout 3m" "the arguments"
+run 0 "2 passed, 0 failed" --long faults
+same "$(grep -v '^planted' events | xargs)" "build Jepsen Server Cli false programs alone"
+grep -qx "planted yes" events || fail "a part beside others was told that the machine is idle"
 
-# The long part would end within the limit, but the runs that need the machine alone must follow it.
-KV_TEST_MINUTES=42 run 0 "2 passed, 0 failed, 1 skipped" --all long upgrade alone
-same "$(left_out)" long
-KV_TEST_MINUTES=42 run 0 "1 passed, 0 failed" --all long
-# It must also leave time for the CPU budget of a simulation, which has not ended when the part would start.
-cp tests/parts.txt parts.saved
-fake backlog true "2000 0 all VirtualTime -"
-KV_TEST_MINUTES=42 run 0 "1 passed, 0 failed, 1 skipped" --all long backlog
-same "$(left_out)" long
-mv parts.saved tests/parts.txt
-# The time before the scheduler's start counts.
-KV_TEST_MINUTES=42 KV_RUN_START=$((EPOCHSECONDS - 20 * 60)),0 run 0 "1 passed, 0 failed, 1 skipped" --all long three
-
-run 1 "24 passed, 3 failed"
-printed "= mode solution,,,false"
-same "$(grep -v -e --filter events | xargs)" "build tests/Tests.slnf false programs quick yes"
-same "$(grep -e --filter events)" "--filter FullyQualifiedName~KvStore.Server.Tests.Http.|FullyQualifiedName~KvStore.Server.Tests.Tls."
-run 0 "21 passed, 0 failed" --full three Raft Server
-printed "= mode ,yes,full,false"
+# Test projects and fault runs build only the projects that they need.
+run 1 "13 passed, 3 failed"
+same "$(xargs <events)" "build Raft Failing Crashing Jepsen Server Cli false quick yes"
 run 0 "10 passed, 0 failed" Server
-same "$(xargs <events)" "build KvStore.sln false"
+same "$(xargs <events)" "build Server false"
+matches "$(cat arguments)" " --filter Category!=Long " "the arguments"
+run 0 "10 passed, 0 failed" Raft --filter Election --analyze
+same "$(xargs <events)" "build Raft true"
+matches "$(cat arguments)" " --filter Election " "the arguments"
+
+# A part that did not run has failed.
 KVSTORE_REQUIRE_INTEROP=1 run 1 "0 passed, 1 failed" skipping
-BROKEN=build run 1 "0 passed, 1 failed, 2 skipped" --all Raft long
-BROKEN=previous run 1 "13 passed, 1 failed, 2 skipped" Raft faults
-same "$(left_out)" faults-upgrade
+BROKEN=build run 1 "0 passed, 3 failed" Raft mode
+BROKEN=previous run 1 "11 passed, 2 failed" Raft faults
+printed "failed parts: previous faults-upgrade"
+
 # The limit stops the loop after one second of CPU time, however busy the machine is. Nobody waits for the daemon.
-spin='(ulimit -t 1; while :; do :; done) || true'
-fake spinning "$spin" "5 0 all RealTime -"
-fake daemon "({ $spin; echo \$BASHPID >daemon.pid; exec sleep 600; } &); within 120 test -s daemon.pid"
+spin() { echo "(ulimit -t $1; while :; do :; done) || true"; }
+fake spinning "$(spin 1)" "5 0 ci RealTime -"
+fake daemon "({ $(spin 3); echo \$BASHPID >daemon.pid; exec sleep 600; } &); within 120 test -s daemon.pid"
 run 0 "2 passed, 0 failed" spinning daemon
-printed "spinning  *[12]  *5" "daemon  *[1-4]  *0  over budget" "The parts used [0-9]* CPU seconds, [0-9]*% of .*"
-printed "The cores were idle for [0-9]*% of the run."
-run 2 "" unknown
-run 2 "" Raft --all
-KV_TEST_MINUTES=soon run 2 "" --all
+printed "spinning  *[12]  *[12]  *5" "daemon  *[3-6]  *[3-6]  *0" "More than 20% over budget: daemon"
+printed "The parts used [0-9]* CPU seconds, [0-9]*% of .*" "The cores were idle for [0-9]*% of the run."
+# A host that builds the previous release in a quarter of its budget is fast, so all times are scaled up.
+echo "build_previous_release() { echo Building release; $(spin 1); }" >>tools/lib.sh
+run 0 "2 passed, 0 failed" spinning upgrade
+printed "previous  *1  *4  *4" "spinning  *1  *[3-5]  *5" "More than 20% over budget: none"
+
+refuses() { run 2 "" "${@:2}"; matches "$(cat err)" "$1" "the error"; }
+refuses "No row .* matches 'unknown'" Raft unknown
+refuses "No test project .* matches 'mode'" mode --filter Election
+refuses "Use: tools/test --long faults alone" alone
+refuses "Expected one of: packages, users, faults, search" --long all
+refuses "Invalid arguments: --full" --full
+refuses "Invalid arguments: --long users" --all --long users
 
 # A failure is printed while another part still runs. SIGTERM lets that part clean up, and no further part starts.
 fake endless 'trap "touch cleaned" EXIT; echo "$KV_RUN_DIRECTORY" >started; while sleep 0.1; do :; done'
 : >events
-"${kvtest[@]}" endless wrong-same alone >out 2>err & scheduler=$!
+"${kvtest[@]}" endless wrong-same upgrade >out 2>err & scheduler=$!
 within 120 grep -q "the logs" out
 within 120 test -s started
 kill $scheduler
 exits_with 130 wait $scheduler
 [ -f cleaned ] || fail "the running part did not clean up"
 [ ! -e "$(cat started)" ] || fail "the directory of the run was not deleted"
-same "$(xargs <events)" "build KvStore.sln false programs"
+same "$(xargs <events)" "build KvStore.sln false"
 
 # A part does not wait for a build that it does not need. This build waits for such a part.
 sed -i '/ Build /!d' tests/parts.txt
 echo 'build_previous_release() { . tests/scripts/slow-build; }' >>tools/lib.sh
 printf '. %q\nwithin 120 test -f short\n' "$root/tests/scripts/support/assertions.sh" >tests/scripts/slow-build
-fake short 'touch short' "0 1 all RealTime -"
-fake upgrade true "0 1 all RealTime previous"
+fake short 'touch short' "0 1 ci RealTime -"
+fake upgrade true "0 1 ci RealTime previous"
 run 0 "2 passed, 0 failed" --all
 
 # The three longest parts start first, and the simulation runs beside all of them.
 sed -i '/ Build /!d' tests/parts.txt
-fake last 'test -f long1 -a -f long2 -a -f long3; touch last' "0 1 all RealTime -"
-for n in 1 2 3; do fake long$n "touch long$n; within 120 test -f long1 -a -f long2 -a -f long3" "0 9 all RealTime -"; done
-fake simulation 'within 120 test -f last' "0 0 all VirtualTime -"
+fake last 'test -f long1 -a -f long2 -a -f long3; touch last' "0 1 ci RealTime -"
+for n in 1 2 3; do fake long$n "touch long$n; within 120 test -f long1 -a -f long2 -a -f long3" "0 9 ci RealTime -"; done
+fake simulation 'within 120 test -f last' "0 0 ci VirtualTime -"
 run 0 "5 passed, 0 failed" --all
 
-fake orphan true "0 0 all RealTime missing"
-run 2 "" --all
+fake orphan true "0 0 ci RealTime missing"
+refuses "needs the build 'missing'" --all
