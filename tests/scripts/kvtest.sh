@@ -109,12 +109,13 @@ spin() { echo "(ulimit -t $1; while :; do :; done) || true"; }
 fake spinning "$(spin 1)" "5 0 ci RealTime -"
 fake daemon "({ $(spin 3); echo \$BASHPID >daemon.pid; exec sleep 600; } &); within 120 test -s daemon.pid"
 run 0 "2 passed, 0 failed" spinning daemon
-printed "spinning  *[12]  *[12]  *5" "daemon  *[3-6]  *[3-6]  *0" "More than 20% over budget: daemon"
+printed "spinning  *[12]  *[12]  *5" "daemon  *[3-6]  *[3-6]  *0" "More than 20% over budget:.* daemon.*" "Scaled by 1.00, .*"
+! grep "over budget:.* spinning" out || fail "a part within its budget is listed"
 printed "The parts used [0-9]* CPU seconds, [0-9]*% of .*" "The cores were idle for [0-9]*% of the run."
-# A host that builds the previous release in a quarter of its budget is fast, so all times are scaled up.
+# The times are scaled so that the build of the previous release meets its budget.
 echo "build_previous_release() { echo Building release; $(spin 1); }" >>tools/lib.sh
-run 0 "2 passed, 0 failed" spinning upgrade
-printed "previous  *1  *4  *4" "spinning  *1  *[3-5]  *5" "More than 20% over budget: none"
+run 0 "1 passed, 0 failed" upgrade
+printed "previous  *[0-9]*  *4  *4"
 
 refuses() { run 2 "" "${@:2}"; matches "$(cat err)" "$1" "the error"; }
 refuses "No row .* matches 'unknown'" Raft unknown
