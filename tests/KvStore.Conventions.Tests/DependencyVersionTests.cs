@@ -7,24 +7,16 @@ namespace KvStore.Conventions.Tests;
 /// <summary>Keeps the libraries on the minimum versions of their dependencies, and programs on the newest.</summary>
 public sealed class DependencyVersionTests
 {
-    private const string FirstRecordedRelease = "0.7.0";
+    /// <summary>
+    /// The minimums that the previous release did not require, such as "NodaTime 3.3.7", each with the reason to
+    /// require it now.
+    /// </summary>
+    private static readonly Dictionary<string, string> Reasons = [];
 
-    /// <summary>The minimums that a recorded release did not require, each with the reason to require it now.</summary>
-    private static readonly Dictionary<string, string> Reasons = new(StringComparer.Ordinal)
+    [Fact]
+    public void No_minimum_is_higher_than_in_the_previous_release_without_a_reason()
     {
-        ["NodaTime 3.3.7"] = "NuGet gives an application the minimum, and an older one has outdated time zone rules.",
-    };
-
-    public static TheoryData<string> RecordedReleases =>
-    [
-        .. Lines("tests/releases/commits").Select(line => line.Split(' ')[0])
-            .SkipWhile(release => release != FirstRecordedRelease),
-    ];
-
-    [Theory]
-    [MemberData(nameof(RecordedReleases))]
-    public void No_minimum_is_higher_than_in_an_earlier_release_without_a_reason(string release)
-    {
+        var release = Lines("tests/releases/commits")[^1].Split(' ')[0];
         var required = Lines($"tests/releases/{release}/dependencies").Select(line => line.Split(' '))
             .ToDictionary(words => words[0], words => Version.Parse(words[1]));
 

@@ -106,14 +106,14 @@ within 180 ctl cluster upgrade
 within 180 all_have_digests
 
 # Group 2 has had no checkpoint but the one for its digests.
-subject="version 9, a corrupt record"
+subject="after the upgrade, a corrupt record"
 stop 1
 corrupt_record 1 2 early/mid/users/1
 start 1
 within 180 has_logged 1 "Group 2: replica [0-9]+ is intact again, after it fetched 1 records"
 require_intact
 
-subject="version 9, a corrupt WAL and a corrupt meta group"
+subject="after the upgrade, a corrupt WAL and a corrupt meta group"
 stop 2
 flip_first_batches 2
 flip cluster/node-2/groups/0/store-*/MANIFEST 20

@@ -17,7 +17,6 @@ cd "$directory"
 trap '{ kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$directory"' EXIT
 
 changelog=$root/changelog/0.9.0.md
-[ -f "$changelog" ] || changelog=$root/CHANGELOG.md
 
 diagnose() { tail -n 20 out err node.log; }
 
