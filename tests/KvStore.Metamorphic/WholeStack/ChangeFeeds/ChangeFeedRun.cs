@@ -143,7 +143,7 @@ internal sealed class ChangeFeedRun
                 await action();
             }
             catch (KvException e)
-                when ((e.IsTransient || e.OutcomeUnknown) && _world.Primary.Excuses.HadFault(began))
+                when ((e.IsTransient || e.OutcomeUnknown) && _world.Primary.Excuses.HadFault(needs: null, began))
             {
                 _world.Log(() => $"a call has failed ({e.Outcome}): {e.Message}");
             }

@@ -57,7 +57,7 @@ internal sealed class Operator(StackWorld world)
             {
                 var calls = world.Primary.IsCalm ? -1 : world.Random.Next(16 << world.Random.Next(6));
                 var (exitCode, errors) = await RunAsync(site, command, calls, stop.Task);
-                if (!MayExit((ExitCode?)exitCode))
+                if (!MayExit(site, (ExitCode?)exitCode))
                     world.Findings.Report("supervisor", $"kvctl {command} has exited with {exitCode}: {errors}");
                 await world.PassUpToAsync(1);
             }
@@ -100,7 +100,7 @@ internal sealed class Operator(StackWorld world)
     }
 
     /// <summary>Whether a supervised command may end now. It may have retried for a while after the fault.</summary>
-    private bool MayExit(ExitCode? exitCode)
+    private bool MayExit(Site site, ExitCode? exitCode)
     {
         var (excuses, isLost) = (world.Primary.Excuses, world.Primary.IsDestroyed);
         return exitCode switch
@@ -108,7 +108,7 @@ internal sealed class Operator(StackWorld world)
             null or ExitCode.Ok => true,
             ExitCode.Error => IsReplaced(),
             ExitCode.Unavailable or ExitCode.Deadline =>
-                IsReplaced() || excuses.HadFault(world.Now - ProgressCheck.CallBound),
+                IsReplaced() || site.Excuses.HadFault(needs: null, world.Now - ProgressCheck.CallBound),
             _ => false,
         };
 

@@ -28,7 +28,7 @@ internal sealed class Caller(StackWorld world, KvClient client, string name, Tim
 
         return TryAsync($"{method} {path} at node {node.Id}",
             () => new NetworkHttp(world, site).SendAsync(node, method, path, body, headers),
-            error => error.IsTransient && site.Excuses.MayFailOnce(node, began, error.Message));
+            error => error.IsTransient && site.Excuses.MayFailOnce(node, needs, began, error.Message));
     }
 
     /// <summary>Makes a call without a result.</summary>
@@ -59,7 +59,8 @@ internal sealed class Caller(StackWorld world, KvClient client, string name, Tim
         var (progress, excuses) = (world.Primary.Progress, world.Primary.Excuses);
         // A write cannot be repeated if an attempt was lost and its session has been evicted, but it must end in time.
         if (error is null || isAnswer?.Invoke(error) == true
-            || (error is KvSessionExpiredException { OutcomeUnknown: true } && excuses.MayHaveLostAttempt(began)))
+            || (error is KvSessionExpiredException { OutcomeUnknown: true }
+                && excuses.MayHaveLostAttempt(needs, began)))
         {
             if (world.Now - began > bound) progress.Check(Describe(), began, bound, needs);
         }

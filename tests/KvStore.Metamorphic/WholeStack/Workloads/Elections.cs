@@ -44,5 +44,6 @@ internal sealed class Elections(StackWorld world) : Workload(world)
 
     /// <summary>A fault can leave the claim of an earlier candidate behind until its lease expires.</summary>
     private bool MayWait(Rivals.Contender candidate, TimeSpan began) =>
-        Excuses.Because("another candidate has campaigned", candidate.Met > 0) || Excuses.HadFault(began);
+        Excuses.Because("another candidate has campaigned", candidate.Met > 0)
+        || Excuses.HadFault(new(CallKind.Handover) { Home = World.Primary.Core.HomeOf(_check.Lock) }, began);
 }

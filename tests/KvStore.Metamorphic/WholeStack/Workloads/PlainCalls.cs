@@ -49,12 +49,13 @@ internal sealed class PlainCalls(StackWorld world) : Workload(world)
             var failure = FailureReader.Read(e, address);
             var outcome = failure.OutcomeUnknown ? KvOutcome.Unknown : KvOutcome.NotApplied;
             Require(failure.IsTransient, () => $"the write of {receipt} has failed: {failure.Message}");
+            var needs = CallNeeds.Of(CallKind.Write, receipt, read.ToStringUtf8());
             // The timeout is much shorter than the bound of a call, so a slow disk or a starved node can exceed it.
-            var isExcused = Excuses.MayFailOnce(node, began, failure.Message)
-                || (World.Now - began > Timeout * 0.9 && Excuses.HadFault(began));
+            var isExcused = Excuses.MayFailOnce(node, needs, began, failure.Message)
+                || (World.Now - began > Timeout * 0.9 && Excuses.HadFault(node, needs, began));
             if (!isExcused)
                 site.Progress.Check($"the plain write of {receipt} has failed: {failure.Message}", began: null,
-                    ProgressCheck.CallBound, CallNeeds.Of(CallKind.Write, receipt, read.ToStringUtf8()));
+                    ProgressCheck.CallBound, needs);
             _receipts.Record(receipt, FailureTranslation.ToException(failure, failure.Message, outcome));
         }
 

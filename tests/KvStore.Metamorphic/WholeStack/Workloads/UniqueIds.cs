@@ -1,6 +1,7 @@
 using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Metamorphic.WholeStack.World;
+using KvStore.Raft;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
@@ -8,9 +9,13 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 internal sealed class UniqueIds(StackWorld world) : Workload(world)
 {
     private const int Workers = 2;
+    private const string Prefix = "ids/orders/";
 
     private readonly HashSet<long> _ids = [];
     private readonly Rivals _generators = new();
+
+    /// <summary>The groups that have stored the generators' keys, and so may have registered their tokens.</summary>
+    private readonly HashSet<GroupId> _registered = [];
 
     public override async Task StepAsync(Caller caller)
     {
@@ -19,10 +24,11 @@ internal sealed class UniqueIds(StackWorld world) : Workload(world)
         var began = World.Now;
         do
         {
+            _registered.Add(World.Primary.Core.RangeOf(Prefix)!.Group);
             var next = await caller.TryAsync("next id", () => generator.NextAsync().AsTask(),
                 error => error is KvResourceExhaustedException
                     && (Excuses.Because("other generators have the numbers", contender.Met >= Workers)
-                        || Excuses.HadFault(began)));
+                        || HadFault(began)));
             Require(!next.IsDone || _ids.Add(next.Value), () => $"the id {next.Value} has been returned twice");
             await World.PassUpToAsync(0.5);
         }
@@ -35,4 +41,9 @@ internal sealed class UniqueIds(StackWorld world) : Workload(world)
         Require(_ids.Count > 0, () => "no generator has returned an id");
         return Task.CompletedTask;
     }
+
+    private bool HadFault(TimeSpan since) => Excuses.HadFault(new(CallKind.Handover)
+    {
+        Home = World.Primary.Core.HomeOf(Prefix), Registered = [.. _registered],
+    }, since);
 }

@@ -18,6 +18,26 @@ internal sealed record CallNeeds(CallKind Kind, params KvRange[] Keys)
     public static CallNeeds Of(CallKind kind, params string[] keys) =>
         new(kind, [.. keys.Select(key => new KvRange(key, $"{key}\0"))]);
 
+    /// <summary>Returns the groups that may serve a part of the call.</summary>
+    public IEnumerable<GroupId> GroupsIn(ClusterMap map)
+    {
+        var ownRanges = map.Ranges.Where(range => range.Keyspace == KeyspaceId.Default);
+
+        return Kind.Needs.SelectMany(role => role switch
+        {
+            GroupRole.Meta => [GroupId.Meta],
+            GroupRole.AnyData => map.Groups.Select(group => group.Id).Except([GroupId.Meta]),
+            GroupRole.System => [map.Resolve(KeyspaceId.System, default)!.Group],
+            GroupRole.Keys or GroupRole.Replica => ownRanges.Where(HasKeys).Select(range => range.Group),
+            GroupRole.Indexes => map.Ranges.Where(range => IndexesKeys(range, map)).Select(range => range.Group),
+            GroupRole.Keyspace => ownRanges.Select(range => range.Group),
+            GroupRole.Home => [Home!.Value],
+            GroupRole.Registered => Registered,
+            GroupRole.Target => [Target!.Value],
+            _ => throw new InvalidOperationException($"The role {role} is unknown."),
+        });
+    }
+
     /// <summary>Whether the call may stall or fail while the given groups have no quorum.</summary>
     public bool IsBlockedBy(IReadOnlySet<GroupId> down, Site site)
     {

@@ -34,20 +34,17 @@ internal sealed class LeaseExcuses(StackWorld world, Site site)
     private readonly List<Impairment> _impairments = [];
     private TimeSpan _updatedAt;
 
-    /// <summary>The name of the fault that is being injected, or null.</summary>
-    public string? Fault { get; set; }
-
     public void Update()
     {
         var silentNodes = site.Cluster.Nodes.Count(node => node.IsUp && !Serves(node));
         var lacksLeader = HasLostRelay() || (site.Core.NewestMap()?.Groups
             .Any(group => group.Id != GroupId.Meta && !CanCommit(group)) ?? true);
 
-        if (Fault is not null || lacksLeader || silentNodes > 0)
+        if (site.Fault is not null || lacksLeader || silentNodes > 0)
         {
             var leaderless = lacksLeader ? world.Now - _updatedAt : TimeSpan.Zero;
             var frozenNodes = site.Cluster.Up.Count(node => node.IsFrozen);
-            _impairments.Add(new(world.Now, Fault, leaderless, silentNodes, frozenNodes));
+            _impairments.Add(new(world.Now, site.Fault, leaderless, silentNodes, frozenNodes));
         }
 
         _updatedAt = world.Now;

@@ -17,6 +17,8 @@ namespace KvStore.Metamorphic.WholeStack.World;
 /// </summary>
 internal sealed class Site
 {
+    public const string OverlappingFaults = "overlapping faults";
+
     private const int AdvertisedPort = 1, ProxyPort = 2;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
@@ -72,6 +74,9 @@ internal sealed class Site
     public Excuses Excuses { get; }
     public bool IsDestroyed => Cluster.Nodes.Count == 0;
 
+    /// <summary>The name of the fault that is being injected, or null.</summary>
+    public string? Fault { get; private set; }
+
     /// <summary>Whether no faults are being injected.</summary>
     public bool IsCalm => _calmSince is not null;
 
@@ -120,13 +125,13 @@ internal sealed class Site
             ["kill", .. BriefFaults.Where(name => _random.Chance(50) && (name != "clock" || Core.TrustsLeases))];
         var nemesis = new Nemesis(Core, FaultPlan.Of(_random.Next(), TimeSpan.FromSeconds(briefSeconds), [], kinds));
         (_calmSince, Progress.IsSuspended, RareAnswers.AreEnabled) = (null, true, true);
-        LeaseExcuses.Fault = "the overlapping faults";
+        Fault = OverlappingFaults;
         nemesis.Start();
         await _world.PassAsync(briefSeconds);
         nemesis.EndAll();
         RareAnswers.AreEnabled = false;
         await HealAsync();
-        LeaseExcuses.Fault = null;
+        Fault = null;
         if (lastingSeconds > 0) await HoldAsync(_world.LastingFault ?? _random.Pick(LastingFaults), lastingSeconds);
         (_calmSince, Progress.IsSuspended) = (_world.Now, false);
     }
@@ -135,21 +140,21 @@ internal sealed class Site
     public async Task ImpairAsync(Func<Task> fault)
     {
         _calmSince = null;
-        LeaseExcuses.Fault = "the incident";
+        Fault = "incident";
         await fault();
-        LeaseExcuses.Fault = null;
+        Fault = null;
         _calmSince = _world.Now;
     }
 
     /// <summary>Cuts the links between all nodes for a time. Clients still reach them.</summary>
     public async Task CutAllLinksAsync(double seconds)
     {
-        _calmSince = null;
+        (_calmSince, Fault) = (null, "cut of all links");
         var nodes = Cluster.Nodes.Select(node => node.Id).ToList();
         foreach (var node in nodes) Cluster.Network.Isolate(node, nodes.Except([node]));
         await _world.PassAsync(seconds);
         Cluster.Network.Heal();
-        _calmSince = _world.Now;
+        (_calmSince, Fault) = (_world.Now, null);
     }
 
     /// <summary>Starts all nodes, and waits until they are ready.</summary>
@@ -182,12 +187,12 @@ internal sealed class Site
         var end = fault.Begin(new FaultScene(Core, _random, TimeSpan.FromSeconds(seconds)));
         _world.Log(() => $"lasting fault at site {_number}: {name}; down: {Core.DescribeDown()}");
         Progress.IsSuspended = false;
-        LeaseExcuses.Fault = name;
+        Fault = name;
         await _world.PassAsync(seconds);
         end?.Invoke();
         Progress.Restart();
         await HealAsync();
-        LeaseExcuses.Fault = null;
+        Fault = null;
     }
 
     /// <summary>Resets the connections of nodes that have ended, and opens the client port of new processes.</summary>
