@@ -1,10 +1,19 @@
 #!/usr/bin/env bash
-# Runs about a minute of clusters with the real engine on faulty disks.
-# With KV_TEST_SIZE=full, it runs ten times as many.
+# Runs clusters with the real engine on faulty disks. CI runs fixed seeds, and "search" runs new ones.
+# usage: tests/scripts/disks.sh [search]
 set -euo pipefail
-cd "$(dirname "$0")/../.."
-runs=50
-[ "${KV_TEST_SIZE:-}" != full ] || runs=500
-tools/simulate disks --runs $runs
-# In this case, a transient read error changes which pages a start mends.
-tools/simulate disks --from 100803 --runs 1
+. "$(dirname "$0")/../../tools/lib.sh"
+
+case $* in
+  "")
+    "$root/tools/simulate" disks --from 1 --runs 12
+    # In this case, a transient read error changes which pages a start mends.
+    "$root/tools/simulate" disks --from 100803 --runs 1
+    ;;
+  search)
+    seed=$(search_seed)
+    echo "To repeat this search, set KV_SEED=$seed."
+    "$root/tools/simulate" disks --from "$seed" --runs 60
+    ;;
+  *) echo "usage: $0 [search]" >&2; exit 64 ;;
+esac

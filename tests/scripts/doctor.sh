@@ -62,8 +62,8 @@ examine() {
   found=$(sed -nE 's/.*"kind": "(.*)".*/ \1/p; s/.*"node": ([0-9]+).*/:\1/p' report.json | tr -d '\n' | cut -c2-)
 }
 # names PROBLEMS: waits until exactly these problems are named. Until then, only symptoms and the problems of the
-# previous step may appear besides them. A busy machine can also starve any node for a while. stack-doctor.sh forbids
-# all symptoms in a healthy cluster.
+# previous step may appear besides them. A busy machine can also starve any node for a while. The stack simulation
+# forbids all symptoms in a healthy cluster.
 previous=""
 names() {
   local begin=$SECONDS problem

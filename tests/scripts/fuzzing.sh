@@ -1,22 +1,30 @@
 #!/usr/bin/env bash
-# Runs the fuzz targets briefly, without coverage guidance, so that every run tries the same inputs.
-# usage: tests/scripts/fuzzing.sh [guided [TARGET] [OPTION...]]    tools/soak fuzz runs the guided form
+# Runs the fuzz targets. CI tries the same few inputs in every run, without coverage guidance. "search" runs a short
+# guided search from a new seed, and tools/soak fuzz runs "guided".
+# usage: tests/scripts/fuzzing.sh [search | guided [TARGET] [OPTION...]]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 programs=$root/tests/KvStore.Fuzzing/bin/$configuration/net10.0
 # tools/test has built the fuzzer with the solution.
 [ -n "${KV_RUN_DIRECTORY:-}" ] || build tests/KvStore.Fuzzing
+findings=(--findings "$root/artifacts/fuzzing")
+[ $# -gt 0 ] || exec dotnet "$programs/KvStore.Fuzzing.dll" --inputs 3000 "${findings[@]}"
+
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cp -R "$programs/." "$copy"
 dotnet "$programs/KvStore.Fuzzing.dll" --instrument "$copy"
-findings=(--findings "$root/artifacts/fuzzing")
 
-if [ "${1:-}" = guided ]; then
-  dotnet "$copy/KvStore.Fuzzing.dll" "${@:2}" "${findings[@]}"
-else
-  dotnet "$programs/KvStore.Fuzzing.dll" --inputs 3000 "${findings[@]}"
-  # The instrumented copy runs only the seeds, which must reach instrumented code in every target.
-  report=$(dotnet "$copy/KvStore.Fuzzing.dll" --inputs 0 "${findings[@]}") || { echo "$report"; exit 1; }
-  if grep ' 0 edges' <<<"$report"; then exit 1; fi
-fi
+case $1 in
+  guided) dotnet "$copy/KvStore.Fuzzing.dll" "${@:2}" "${findings[@]}" ;;
+  search)
+    seed=$(search_seed)
+    echo "To repeat this search, set KV_SEED=$seed."
+    dotnet "$copy/KvStore.Fuzzing.dll" --seed "$seed" --inputs 5000 "${findings[@]}" | tee "$copy/report"
+    if grep -F '(0 by the seeds)' "$copy/report"; then
+      echo "The seeds of these targets reach no instrumented code. Add their assemblies to CoverageMap."
+      exit 1
+    fi
+    ;;
+  *) echo "usage: $0 [search | guided [TARGET] [OPTION...]]" >&2; exit 64 ;;
+esac

@@ -1,26 +1,78 @@
 #!/usr/bin/env bash
-# Runs the gate's seeds of the stack simulation, which StackCommand defines. They must pass, repeat their traces in a
-# second process, and reach every branch that Ambient.Sometimes marks. With KV_TEST_SIZE=full, 100 seeds are repeated.
+# Runs the stack simulation, or one of its variants. CI runs fixed seeds. With "search", the script runs new seeds and
+# checks the coverage requirements.
+# usage: tests/scripts/stack.sh [search] [transactions | change-feed | doctor]
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+. "$(dirname "$0")/../../tools/lib.sh"
+cd "$root"
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
-tools/simulate stack | tee "$log"
-if grep -rhoP --include='*.cs' 'Ambient\.Sometimes\("\K[^"]+' src tests/KvStore.Metamorphic |
-  grep -vxFf <(sed -n 's/^reached [0-9]* times: //p' "$log"); then
+simulate() { tools/simulate stack "$@" | tee -a "$log"; }
+
+require_procedures() {
+  local procedures procedure
+  procedures=$(grep -oP 'new\("\K[a-z-]+(?=", )' tests/KvStore.Metamorphic/WholeStack/Procedures/ProcedureList.cs)
+  for procedure in $procedures; do
+    grep -q "^seed [0-9]*: $procedure," "$log" || { echo "No seed has run the procedure $procedure."; exit 1; }
+  done
+}
+
+# require_same_traces FROM RUNS: repeats seeds in a second process. If they were not the first seeds of the first
+# process, this also shows that no seed depends on those before it.
+require_same_traces() {
+  local again
+  again=$(tools/simulate stack --from "$1" --runs "$2" | grep '^seed ')
+  if grep -vxFf "$log" <<<"$again"; then
+    echo "These seeds had another trace in the first process. Compare two runs of: tools/simulate stack --seed N --trace"
+    exit 1
+  fi
+}
+
+# Prints the branches that Ambient.Sometimes marks and no seed has reached, and fails if there are none.
+find_unreached_branches() {
+  grep -rhoP --include='*.cs' 'Ambient\.Sometimes\("\K[^"]+' src tests/KvStore.Metamorphic |
+    grep -vxFf <(sed -n 's/^reached [0-9]* times: //p' "$log")
+}
+
+# New seeds can miss a rare branch by chance, so fixed seeds have the last word.
+require_branches() {
+  local from
+  for from in 0 10 20 30 40 50; do
+    find_unreached_branches || return 0
+    simulate --from $from --runs 10
+  done
+  find_unreached_branches || return 0
   echo "No seed has reached the branches above. Extend the workloads or faults in tests/KvStore.Metamorphic/WholeStack."
   exit 1
+}
+
+if [ "${1:-}" = search ]; then
+  seed=$(search_seed)
+  echo "To repeat this search, set KV_SEED=$seed."
 fi
-# The second process starts at a later seed, which also shows that no seed depends on those before it.
-from=5 repeated=2
-if [ "${KV_TEST_SIZE:-}" = full ]; then
-  repeated=100 gate=$(grep -c '^seed ' "$log")
-  tools/simulate stack --from "$gate" --runs $((from + repeated - gate)) | tee -a "$log"
-fi
-again=$(tools/simulate stack --from $from --runs $repeated | grep '^seed ')
-if grep -vxFf "$log" <<<"$again"; then
-  echo "These seeds had another trace in the first process. Compare two runs of: tools/simulate stack --seed N --trace"
-  exit 1
-fi
-echo "$repeated seeds have repeated their traces, and every marked branch was reached."
+
+case $* in
+  "")
+    simulate --from 61 --runs 19
+    require_procedures
+    require_same_traces 78 1
+    ;;
+  transactions) simulate transactions --from 200 --runs 10 ;;
+  change-feed) simulate change-feed --from 0 --runs 1 ;;
+  doctor) simulate doctor --from 0 --runs 1 ;;
+  search)
+    simulate --from "$seed" --runs 20
+    require_same_traces $((seed + 17)) 3
+    require_branches
+    ;;
+  "search transactions")
+    # Some combinations are so rare that new seeds could miss them.
+    simulate transactions --from 0 --runs 1 --coverage
+    simulate transactions --from "$seed" --runs 8
+    ;;
+  "search change-feed") simulate change-feed --from "$seed" --runs 4 ;;
+  # Consecutive seeds take turns at the kinds of NamedFaults, and the default number of seeds covers each kind.
+  "search doctor") simulate doctor --from "$seed" ;;
+  *) echo "usage: $0 [search] [transactions | change-feed | doctor]" >&2; exit 64 ;;
+esac
