@@ -19,51 +19,56 @@ internal static class MetamorphicCommand
 
     private static readonly SeedsCommand Command = new("metamorphic", Usage);
     private static readonly ToolCommand Line = Command.Line;
-    private static readonly Option<string?>
-        PlantOption = Line.Text("--plant", "Enables a planted bug"),
-        PlantsOption = Line.Text("--plants", "Requires that runs of gate.txt find these planted bugs: all, or NAME");
+    private static readonly PlantOption Plant = new(Line);
     private static readonly Option<bool>
-        RepinOption = Line.Flag("--repin", "With --plants, pins each bug to the run that has found it"),
         TraceOption = Line.Flag("--trace", "Prints every step and disturbance"),
         UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and an upgrade from cluster version 4"),
         IndexesOption = Line.Flag("--indexes", "Adds secondary indexes to every seed instead of every fourth");
+
+    /// <summary>The other tests of this command. Each runs one seed, and returns its summary or throws.</summary>
+    private static readonly Dictionary<string, Func<ulong, Task<string>>> Subcommands = new()
+    {
+        ["contention"] = ContentionRun.RunAsync,
+        ["cut-off"] = CutOffRun.RunAsync,
+        ["failover"] = FailoverRun.RunAsync,
+        ["jobs"] = JobRun.RunAsync,
+        ["lock-faults"] = LockFaultsRun.RunAsync,
+        ["lock-scope"] = LockScopeRun.RunAsync,
+        ["meta-loss"] = MetaLossRun.RunAsync,
+    };
 
     public static Task<int> RunAsync(string[] words)
     {
         SimulatedAmbient.Reserve();
 
-        // The SDK cannot reference Plants.
-        AppContext.SetData("KvStore.Planted", new Func<string, bool>(bug => Plants.Has(Plants.Parse(bug)[0].Number)));
-
         return words switch
         {
-            ["contention", .. var options] => SeedsCommand.RunAsync("contention", options, ContentionRun.RunAsync),
-            ["cut-off", .. var options] => SeedsCommand.RunAsync("cut-off", options, CutOffRun.RunAsync),
-            ["failover", .. var options] => SeedsCommand.RunAsync("failover", options, FailoverRun.RunAsync),
-            ["lock-faults", .. var options] => SeedsCommand.RunAsync("lock-faults", options, LockFaultsRun.RunAsync),
-            ["lock-scope", .. var options] => SeedsCommand.RunAsync("lock-scope", options, LockScopeRun.RunAsync),
-            ["meta-loss", .. var options] => SeedsCommand.RunAsync("meta-loss", options, MetaLossRun.RunAsync),
-            ["jobs", .. var options] => SeedsCommand.RunAsync("jobs", options, JobRun.RunAsync),
+            [var name, .. var options] when Subcommands.TryGetValue(name, out var run) =>
+                SeedsCommand.RunAsync(name, options, run),
             ["--batch"] => Batch.RunAsync("tools/simulate metamorphic", RunAsync),
-            _ => CompareAsync(words),
+            _ => Command.RunAsync(words, parsed => RunSeedsAsync(parsed, Console.Out)),
         };
     }
 
-    private static Task<int> CompareAsync(string[] words) => Command.RunAsync(words, parsed =>
+    /// <exception cref="UsageException">The options are invalid.</exception>
+    public static SeedRunner RunnerOf(string[] words)
     {
-        if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
-            throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
-        if (parsed.GetValue(PlantsOption) is { } names)
-            return PlantCommand.CheckAsync(names, parsed.GetValue(RepinOption), bug => bug.IsMetamorphic, RunAsync);
-        if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
-        return RunSeedsAsync(parsed, Console.Out);
-    });
+        if (words is [var name] && Subcommands.TryGetValue(name, out var run))
+            return new SeedRunner(seed => SeedsCommand.FailureOfAsync(() => run(seed)));
+
+        var (scenario, _) = ScenarioOf(Line.ParseOrThrow(words));
+        return new SeedRunner(seed => Comparison.RunAsync(seed, scenario, new Coverage(), trace: null));
+    }
+
+    /// <summary>Returns the scenario, or null if each seed selects its own, and the argument that repeats it.</summary>
+    private static (Scenario? Scenario, string Argument) ScenarioOf(ParseResult parsed) =>
+        parsed.GetValue(UpdatesOption) ? (Scenario.Updates, " --updates")
+            : parsed.GetValue(IndexesOption) ? (Scenario.Indexes, " --indexes") : (null, "");
 
     private static Task<bool> RunSeedsAsync(ParseResult parsed, TextWriter output)
     {
-        var plant = parsed.GetValue(PlantOption) is { } name ? $" --plant {name}" : "";
-        var (scenario, option) = parsed.GetValue(UpdatesOption) ? (Scenario.Updates, " --updates")
-            : parsed.GetValue(IndexesOption) ? (Scenario.Indexes, " --indexes") : (default(Scenario?), "");
+        var plant = Plant.Activate(parsed);
+        var (scenario, option) = ScenarioOf(parsed);
         var trace = parsed.GetValue(TraceOption) ? output : null;
         var coverage = new Coverage();
         return SeedsCommand.RunSeedsAsync(Command.SeedsOf(parsed),

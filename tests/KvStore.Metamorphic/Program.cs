@@ -1,4 +1,5 @@
 using KvStore.Metamorphic;
+using KvStore.Metamorphic.Planting;
 using KvStore.Metamorphic.WholeStack;
 using KvStore.Metamorphic.WholeStack.ChangeFeeds;
 using KvStore.Metamorphic.WholeStack.Doctor;
@@ -6,6 +7,7 @@ using KvStore.Metamorphic.WholeStack.Transactions;
 
 return await Task.Run(() => args switch
 {
+    ["plants", .. var names] => PlantsCommand.RunAsync(names),
     ["stack", "change-feed", .. var options] => ChangeFeedCommand.RunAsync(options),
     ["stack", "doctor", .. var options] => DoctorCommand.RunAsync(options),
     ["stack", "transactions", .. var options] => TransactionsCommand.RunAsync(options),

@@ -31,26 +31,29 @@ internal sealed class SeedsCommand
     public static Task<int> RunAsync(string name, string[] words, Func<ulong, Task<string>> run)
     {
         var command = new SeedsCommand(name);
-        var plantOption = command.Line.Text("--plant", "Enables a planted bug");
+        var plantOption = new PlantOption(command.Line);
         return command.RunAsync(words, parsed =>
         {
-            var plant = parsed.GetValue(plantOption);
-            if (plant is not null) Plants.Set(PlantCommand.Parse(plant));
-            return RunSeedsAsync(command.SeedsOf(parsed),
-                seed => $"metamorphic {name} --seed {seed}{(plant is null ? "" : $" --plant {plant}")}", RunSeedAsync);
+            var plant = plantOption.Activate(parsed);
+            return RunSeedsAsync(
+                command.SeedsOf(parsed), seed => $"metamorphic {name} --seed {seed}{plant}", RunSeedAsync);
         });
 
-        async Task<string?> RunSeedAsync(ulong seed)
+        Task<string?> RunSeedAsync(ulong seed) =>
+            FailureOfAsync(async () => Console.WriteLine($"seed {seed}, {await run(seed)}"));
+    }
+
+    /// <summary>Runs a test that throws if it fails, and returns its failure or null.</summary>
+    public static async Task<string?> FailureOfAsync(Func<Task> test)
+    {
+        try
         {
-            try
-            {
-                Console.WriteLine($"seed {seed}, {await run(seed)}");
-                return null;
-            }
-            catch (Exception e)
-            {
-                return e is ViolationException ? e.Message : e.ToString();
-            }
+            await test();
+            return null;
+        }
+        catch (Exception e)
+        {
+            return e is ViolationException ? e.Message : e.ToString();
         }
     }
 

@@ -5,9 +5,10 @@ namespace KvStore.Planting;
 
 /// <summary>
 /// The bugs that are planted on purpose, read from files in a diff-like format. Each bug starts with a line
-/// "name (category): description", followed by its edits:
+/// "name (category): description", followed by the search that finds it, and by its edits:
 /// <code>
 /// stale-read (31): any replica serves a linearizable read from what it has applied
+/// common: --seconds 10
 /// @@ ReadPath.cs
 /// +if (PLANTED) return true;
 ///  if (consistency is ReadConsistency.Quorum
@@ -52,6 +53,8 @@ public sealed partial class BugCatalogue
                 edit.Add(new EditLine(line[0], line[1..]));
             else if (Heading().Match(line) is { Success: true } heading)
                 owner = Add(heading);
+            else if (Search().Match(line) is { Success: true } search && owner != file)
+                SetSearch(search);
             else
                 throw new EditException($"{file}, line {i + 1}: no bug, no file and no line of an edit: {line}");
         }
@@ -62,13 +65,20 @@ public sealed partial class BugCatalogue
         var name = heading.Groups["name"].Value;
         if (_bugs.Any(bug => bug.Name == name)) throw new EditException($"{name}: two bugs have this name");
         var row = int.Parse(heading.Groups["row"].Value, CultureInfo.InvariantCulture);
-        var foundBy = heading.Groups["by"] is { Success: true, Value: var only } ? only : null;
-        _bugs.Add(new PlantedBug(name, row, foundBy, heading.Groups["what"].Value));
+        _bugs.Add(new PlantedBug(name, row, heading.Groups["what"].Value));
         return name;
     }
 
-    [GeneratedRegex(
-        @"^(?<name>[a-z][a-z-]*) \((?<row>\d+)(, (?<by>metamorphic|stack|change-feed|transactions|processes|disks))?\): "
-        + "(?<what>.+)$")]
+    private void SetSearch(Match search)
+    {
+        var bug = _bugs[^1];
+        if (bug.Tier is not null) throw new EditException($"{bug.Name}: a bug belongs to only one search");
+        _bugs[^1] = bug with { Tier = search.Groups["tier"].Value, Options = search.Groups["options"].Value };
+    }
+
+    [GeneratedRegex(@"^(?<name>[a-z][a-z-]*) \((?<row>\d+)\): (?<what>.+)$")]
     private static partial Regex Heading();
+
+    [GeneratedRegex("^(?<tier>common|rare|processes): (?<options>.+)$")]
+    private static partial Regex Search();
 }

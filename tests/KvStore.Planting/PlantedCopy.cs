@@ -67,11 +67,6 @@ public sealed class PlantedCopy(string root)
         files.Add($"src/KvStore.Raft/{Path.GetFileName(from)}", change(text!));
     }
 
-    private static string Literal(PlantedBug bug, int number)
-    {
-        var foundBy = bug.FoundBy is { } name ? $"\"{name}\"" : "null";
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"new({number}, \"{bug.Name}\", {bug.Row}, {foundBy}, \"{bug.What}\")");
-    }
+    private static string Literal(PlantedBug bug, int number) => string.Create(CultureInfo.InvariantCulture,
+        $"new({number}, \"{bug.Name}\", \"{bug.Tier}\", \"{bug.Options}\", \"{bug.What}\")");
 }

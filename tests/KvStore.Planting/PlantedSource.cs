@@ -9,8 +9,11 @@ namespace KvStore.Planting;
 public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDictionary<string, string> sources)
 {
     private const string Class = "global::KvStore.Simulation.Planting.Plants";
-    private const string StackSwitch =
-        "(global::System.AppContext.GetData(\"KvStore.Planted\") as global::System.Func<string, bool>)";
+    private const string Delegate =
+        "(global::System.AppContext.GetData(\"KvStore.Planted\") as global::System.Func<int, bool>)";
+
+    /// <summary>These projects do not reference the one that contains <see cref="Class"/>.</summary>
+    private static readonly string[] ClientProjects = ["KvStore.Backup", "KvStore.Cli", "KvStore.Client"];
 
     /// <summary>
     /// Returns the text of each edited file, by path. The text contains the edits of all bugs at once, and each bug's
@@ -84,10 +87,9 @@ public sealed partial class PlantedSource(BugCatalogue catalogue, IReadOnlyDicti
     {
         var number = catalogue.Bugs.ToList().FindIndex(bug => bug.Name == change.Owner);
         if (number < 0) return change.Text;
-        var isInSdk = path.StartsWith("src/KvStore.Client/", StringComparison.Ordinal);
-        var isInStack = catalogue.Bugs[number].FoundBy is "stack" or "change-feed" or "transactions";
-        return Switch().Replace(change.Text, isInSdk || isInStack
-            ? $"({StackSwitch}?.Invoke(\"{change.Owner}\") == true)"
+        var isInClient = path.Split('/') is ["src", var project, ..] && ClientProjects.Contains(project);
+        return Switch().Replace(change.Text, isInClient
+            ? string.Create(CultureInfo.InvariantCulture, $"({Delegate}?.Invoke({number}) == true)")
             : string.Create(CultureInfo.InvariantCulture, $"{Class}.Has({number})"));
     }
 

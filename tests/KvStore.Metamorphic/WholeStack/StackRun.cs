@@ -23,47 +23,22 @@ internal sealed class StackRun
     private string _phase = "the start";
     private bool _isOver;
 
-    public StackRun(ulong seed, TextWriter? trace, string? lastingFault = null)
+    public StackRun(ulong seed, TextWriter? trace, StackOptions options)
     {
-        (_procedureName, var create, var hasSpareNodes) = ProcedureList.Of(seed);
+        (_procedureName, var create, var hasSpareNodes) =
+            options.HasProcedure ? ProcedureList.Of(seed) : ProcedureList.None;
         var world = _world = new StackWorld(seed, new SimulationOptions
         {
             Trace = trace, Upgrades = _procedureName == "upgrade", HasSpareNodes = hasSpareNodes,
         })
         {
             // The period has no common factor with those of the procedures and the recipes.
-            LastingFault = lastingFault ?? (seed % 9 is 2 or 7 ? QuorumLoss.FaultName
+            LastingFault = options.LastingFault ?? (seed % 9 is 2 or 7 ? QuorumLoss.FaultName
                 : seed % 15 == 1 ? LockLeaderIsolation.FaultName : null),
         };
         _procedure = create(world);
-        List<Workload> all =
-        [
-            new Registers(world), new Counters(world), new Bank(world), new Watches(world), new Leases(world),
-            new HttpCalls(world), new PrefixRestores(world),
-            new Locks(world), new Queues(world), new Indexes(world), new RangeMoves(world), new Keyspaces(world),
-            new NewClients(world), new PlainCalls(world), new Overviews(world),
-        ];
-        if (_procedureName == "switchover") all.RemoveAll(workload => !workload.SurvivesSwitchover);
-        var random = VirtualRandom.Stream(seed, "workloads");
-        _workloads = [.. all.OrderBy(_ => random.Next()).Take(3 + random.Next(3))];
-        // Watches have the most ways to fail over, above all while their ranges change. Overviews cost little.
-        var watches = _workloads.Exists(each => each is Watches) || random.Chance(25);
-        _workloads =
-            [.. _workloads.Union(all.Where(each => each is Overviews || (watches && each is Watches or RangeMoves)))];
-        // An incident lasts too long for the cost of moves, and an upgrade starts without per-tenant indexes.
-        if (Runs(nameof(Indexes)) && _procedureName is not ("incident" or "upgrade"))
-            _workloads.Add(new TenantMoves(world) { Merges = !watches });
-        if (_procedureName != "switchover") _workloads.Add(new Holders(world));
-        if (seed % 3 == 1 && _procedureName != "switchover") _workloads.Add(new Catalog.Names(world));
-        // Two seeds in seven add recipes. The procedures' turns have another period, so they all meet them.
-        Workload[] recipes =
-        [
-            new Elections(world), new Permits(world), new UniqueIds(world), new EventStreams(world),
-            new Schedulers(world),
-        ];
-        if (seed % 7 is 3 or 4 && _procedureName != "switchover")
-            _workloads.AddRange(recipes.OrderBy(_ => random.Next()).Take(3));
-        if (_procedureName != "switchover") _workloads.Add(new HealthyGroups(world));
+        _workloads = options.Workloads?.Select(type => (Workload)Activator.CreateInstance(type, world)!).ToList()
+            ?? DrawWorkloads(seed, world);
     }
 
     public TimeSpan Simulated => _world.Now;
@@ -87,6 +62,39 @@ internal sealed class StackRun
         {
             return $"{_phase}: {(e is ViolationException ? e.Message : e.ToString())}";
         }
+    }
+
+    private List<Workload> DrawWorkloads(ulong seed, StackWorld world)
+    {
+        List<Workload> all =
+        [
+            new Registers(world), new Counters(world), new Bank(world), new Watches(world), new Leases(world),
+            new HttpCalls(world), new PrefixRestores(world),
+            new Locks(world), new Queues(world), new Indexes(world), new RangeMoves(world), new Keyspaces(world),
+            new NewClients(world), new PlainCalls(world), new Overviews(world),
+        ];
+        if (_procedureName == "switchover") all.RemoveAll(workload => !workload.SurvivesSwitchover);
+        var random = VirtualRandom.Stream(seed, "workloads");
+        List<Workload> workloads = [.. all.OrderBy(_ => random.Next()).Take(3 + random.Next(3))];
+        // Watches have the most ways to fail over, above all while their ranges change. Overviews cost little.
+        var watches = workloads.Exists(each => each is Watches) || random.Chance(25);
+        workloads =
+            [.. workloads.Union(all.Where(each => each is Overviews || (watches && each is Watches or RangeMoves)))];
+        // An incident lasts too long for the cost of moves, and an upgrade starts without per-tenant indexes.
+        if (workloads.Exists(each => each is Indexes) && _procedureName is not ("incident" or "upgrade"))
+            workloads.Add(new TenantMoves(world) { Merges = !watches });
+        if (_procedureName != "switchover") workloads.Add(new Holders(world));
+        if (seed % 3 == 1 && _procedureName != "switchover") workloads.Add(new Catalog.Names(world));
+        // Two seeds in seven add recipes. The procedures' turns have another period, so they all meet them.
+        Workload[] recipes =
+        [
+            new Elections(world), new Permits(world), new UniqueIds(world), new EventStreams(world),
+            new Schedulers(world),
+        ];
+        if (seed % 7 is 3 or 4 && _procedureName != "switchover")
+            workloads.AddRange(recipes.OrderBy(_ => random.Next()).Take(3));
+        if (_procedureName != "switchover") workloads.Add(new HealthyGroups(world));
+        return workloads;
     }
 
     private async Task RunPhasesAsync()

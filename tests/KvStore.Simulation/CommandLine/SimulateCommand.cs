@@ -18,10 +18,13 @@ internal static class SimulateCommand
     private const ulong RunsDefault = 10;
     private const string Whole = "cluster";
 
+    /// <summary>A single Raft group runs so quickly that a search for a bug may try more seeds.</summary>
+    private const int GroupLimitFactor = 40;
+
     private const string Help = """
         Simulates a cluster under faults from a seed (docs/internals/decisions/correctness-testing.md).
         simulate --batch reads one command line per line of standard input.
-        See also simulate metamorphic --help and simulate disks --help.
+        The commands metamorphic, stack, disks and plants have their own --help.
         Exit codes: 0 passed, 1 violation, 2 stuck cluster, 64 usage error.
         """;
 
@@ -43,12 +46,9 @@ internal static class SimulateCommand
         WithoutOption = Line.Text("--without", "Omits planned faults by number, such as 3,5-9"),
         FaultsOption = Line.Text("--faults", "Plans only these kinds of faults, such as memory,kill"),
         WorldOption = Line.Text("--world",
-            "Simulates a cluster, or one Raft group of a kind: " + string.Join(", ", RandomFaults.Kinds.Keys)),
-        PlantOption = Line.Text("--plant", "Enables a planted bug; an unknown name lists all"),
-        PlantsOption = Line.Text("--plants",
-            "Requires that runs of gate.txt find these planted bugs: all, or NAME[,NAME]");
+            "Simulates a cluster, or one Raft group of a kind: " + string.Join(", ", RandomFaults.Kinds.Keys));
+    private static readonly PlantOption Plant = new(Line);
     private static readonly Option<bool>
-        RepinOption = Line.Flag("--repin", "With --plants, pins each bug to the run that has found it"),
         TraceOption = Line.Flag("--trace", "Prints a readable log of every event of one seed"),
         ShrinkOption = Line.Flag("--shrink", "Minimizes a failing seed: less time, fewer faults and fewer clients"),
         OneMachineOption = Line.Flag("--one-machine", "Gives all nodes the address of one machine"),
@@ -100,15 +100,30 @@ internal static class SimulateCommand
         }
     }
 
+    /// <exception cref="UsageException">The options are invalid.</exception>
+    public static SeedRunner RunnerOf(string[] words)
+    {
+        var parsed = Line.ParseOrThrow(words);
+        if (GroupKindOf(parsed) is { } kind)
+        {
+            return new SeedRunner(seed => Task.FromResult(
+                GroupRun.Find(kind, (int)seed) is var (_, check, message) ? $"{check}: {message}" : null))
+            {
+                LimitFactor = GroupLimitFactor,
+            };
+        }
+
+        var options = OptionsOf(parsed, TextWriter.Null);
+        return new SeedRunner(seed => Task.FromResult(
+            Simulator.Run(seed, options) is { Verdict: not SimulationVerdict.Passed } failed
+                ? $"{failed.Check}: {failed.Message}" : null));
+    }
+
     private static SimulationVerdict Run(ParseResult parsed, TextWriter output)
     {
-        if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
-            throw new UsageException(
-                "--plant: this build has no planted bugs; tools/simulate --plant builds one that has");
+        Plant.Activate(parsed);
         if (parsed.GetValue(LargeClusterOption)) return RunLargeCluster(parsed, output);
-        if (parsed.GetValue(PlantsOption) is { } names) return CheckPlants(names, parsed);
-        if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
-        if (parsed.GetValue(WorldOption) is { } kind && kind != Whole) return RunGroups(kind, parsed, output);
+        if (GroupKindOf(parsed) is { } kind) return RunGroups(kind, parsed, output);
         var options = OptionsOf(parsed, output);
         var explorer = new Explorer(output);
         if (parsed.GetValue(SeedOption) is { } seed)
@@ -140,16 +155,17 @@ internal static class SimulateCommand
             PhaseTime = parsed.GetValue(SecondsOption) is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
         }.Run() ? SimulationVerdict.Passed : SimulationVerdict.Stuck;
 
-    /// <summary>Every run is synchronous, so the task is complete when it is returned.</summary>
-    private static SimulationVerdict CheckPlants(string names, ParseResult parsed) =>
-        PlantCommand.CheckAsync(names, parsed.GetValue(RepinOption), static bug => bug.IsInCore, RunAsync)
-            .GetAwaiter().GetResult() ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
+    /// <summary>Returns the kind of single Raft group to simulate, or null for a whole cluster.</summary>
+    private static string? GroupKindOf(ParseResult parsed) => parsed.GetValue(WorldOption) switch
+    {
+        null or Whole => null,
+        var kind when RandomFaults.Kinds.ContainsKey(kind) => kind,
+        var kind => throw new UsageException(
+            $"--world {kind}: unknown; known are {Whole}, {string.Join(", ", RandomFaults.Kinds.Keys)}"),
+    };
 
     private static SimulationVerdict RunGroups(string kind, ParseResult parsed, TextWriter output)
     {
-        if (!RandomFaults.Kinds.ContainsKey(kind))
-            throw new UsageException(
-                $"--world {kind}: unknown; known are {Whole}, {string.Join(", ", RandomFaults.Kinds.Keys)}");
         var seed = AtMost(parsed, SeedOption, int.MaxValue / 2);
         return new GroupExplorer(output).Run(kind, seed ?? AtMost(parsed, FromOption, int.MaxValue / 2) ?? 1,
             seed is null ? AtMost(parsed, RunsOption, 1_000_000) ?? RunsDefault : 1);

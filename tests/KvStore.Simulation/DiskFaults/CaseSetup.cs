@@ -12,6 +12,9 @@ namespace KvStore.Simulation.DiskFaults;
 /// </summary>
 internal sealed record CaseSetup
 {
+    /// <summary>Only cases that just flip bits have more faults at once.</summary>
+    public const int OtherFaultsAtOnceMax = 8;
+
     private const int FocusWeight = 1000;
 
     private static readonly string?[] Focuses =
@@ -31,7 +34,8 @@ internal sealed record CaseSetup
             < 6 => DiskFaultKind.FlippedBit,
             _ => (DiskFaultKind)random.Next(Enum.GetValues<DiskFaultKind>().Length),
         };
-        FaultsAtOnceMax = 1 << random.Next(OnlyFault == DiskFaultKind.FlippedBit ? 8 : 4);
+        FaultsAtOnceMax =
+            1 << random.Next(OnlyFault == DiskFaultKind.FlippedBit ? 8 : int.Log2(OtherFaultsAtOnceMax) + 1);
         Age = random.Next(3) == 0 ? FileAge.Recent : FileAge.Any;
 
         IsEncrypted = random.Next(4) == 0;
@@ -51,6 +55,9 @@ internal sealed record CaseSetup
         WritesInTurns = random.Next(2) == 0;
         DeletePercent = random.Next(3) == 0 ? random.Next(1, 20) : 0;
     }
+
+    /// <summary>The values that <see cref="Focus"/> can have, besides null.</summary>
+    public static IEnumerable<string> FileFocuses => Focuses.OfType<string>().Distinct();
 
     public int Nodes { get; }
     /// <summary>The kind of file that gets nearly all faults, or null.</summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Simulation.FaultyDisks;
 using KvStore.Simulation.Planting;
 
 namespace KvStore.Simulation.DiskFaults;
@@ -7,6 +8,9 @@ namespace KvStore.Simulation.DiskFaults;
 internal static class DisksCommand
 {
     private const int UsageError = 64, SeedMax = int.MaxValue / 2;
+
+    /// <summary>Many more faults than a bug needs would hide each other.</summary>
+    private const int AtOnceSpread = 4;
 
     private const string Help = """
         Runs clusters with the real storage engine on disks that corrupt, lose and misplace data.
@@ -20,11 +24,15 @@ internal static class DisksCommand
         JobsOption = Line.Number("--jobs", 2, 1, 64, "The number of cases that run at once");
     private static readonly Option<int?>
         SeedOption = Line.OptionalNumber("--seed", 0, SeedMax, "Runs one case, and prints its steps and logs");
-    private static readonly Option<string?>
-        PlantOption = Line.Text("--plant", "Enables a planted bug; an unknown name lists all"),
-        PlantsOption = Line.Text("--plants", "Requires that cases find these planted bugs: all, or NAME[,NAME]");
-    private static readonly Option<bool>
-        RepinOption = Line.Flag("--repin", "With --plants, pins each bug to the seeds that have found it");
+    private static readonly Option<string?> FileOption = Line.Choice<string?>("--file", null, [.. CaseSetup.FileFocuses],
+        "Runs only the cases that put their faults into this kind of file");
+    private static readonly Option<FileAge?> AgeOption = Line.Choice<FileAge?>("--age", null,
+        [.. Enum.GetValues<FileAge>()], "Runs only the cases that choose among files of this age");
+    private static readonly Option<DiskFaultKind?> FaultOption = Line.Choice<DiskFaultKind?>("--fault", null,
+        [.. Enum.GetValues<DiskFaultKind>()], "Runs only the cases that have just this kind of fault");
+    private static readonly Option<int?> AtOnceOption = Line.OptionalNumber("--at-once", 1, 128,
+        $"Runs only the cases whose limit on the faults at once is from this number to {AtOnceSpread} times as many");
+    private static readonly PlantOption Plant = new(Line);
 
     public static int Run(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
     {
@@ -44,13 +52,41 @@ internal static class DisksCommand
         }
     }
 
+    /// <exception cref="UsageException">The options are invalid.</exception>
+    public static SeedRunner RunnerOf(string[] words)
+    {
+        var selects = SelectionOf(Line.ParseOrThrow(words));
+
+        // The caller may occupy the only worker of the thread pool, which FASTER needs.
+        return new SeedRunner(seed => Task.Factory.StartNew(() => FailureOf((int)seed), CancellationToken.None,
+            TaskCreationOptions.LongRunning, TaskScheduler.Default))
+        {
+            Selects = seed => selects((int)seed),
+        };
+
+        static string? FailureOf(int seed) =>
+            new CaseRunner(jobs: 1, trace: null).Run([seed]).Single() is { IsFailure: true } failed
+                ? $"{failed.Outcome}: {failed.Detail}" : null;
+    }
+
+    /// <summary>Returns whether the options select a seed.</summary>
+    private static Func<int, bool> SelectionOf(ParseResult parsed)
+    {
+        var (file, age) = (parsed.GetValue(FileOption), parsed.GetValue(AgeOption));
+        var (fault, atOnce) = (parsed.GetValue(FaultOption), parsed.GetValue(AtOnceOption));
+        if (atOnce > CaseSetup.OtherFaultsAtOnceMax && fault is not (null or DiskFaultKind.FlippedBit))
+            throw new UsageException($"--at-once {atOnce}: expected at most {CaseSetup.OtherFaultsAtOnceMax} for {fault}");
+
+        return seed => ClusterCase.SetupOf(seed) is var setup
+            && (file is null || setup.Focus == file)
+            && (age is null || setup.Age == age)
+            && (fault is null || setup.OnlyFault == fault)
+            && (atOnce is null || (setup.FaultsAtOnceMax >= atOnce && setup.FaultsAtOnceMax <= AtOnceSpread * atOnce));
+    }
+
     private static bool Run(ParseResult parsed, TextWriter output)
     {
-        if (Plants.All.Count == 0 && (parsed.GetValue(PlantOption) ?? parsed.GetValue(PlantsOption)) is not null)
-            throw new UsageException(
-                "--plant: this build has no planted bugs; tools/simulate disks --plant builds one that has");
-        if (parsed.GetValue(PlantsOption) is { } names) return CheckPlants(names, parsed, output);
-        if (parsed.GetValue(PlantOption) is { } name) Plants.Set(PlantCommand.Parse(name));
+        Plant.Activate(parsed);
 
         if (parsed.GetValue(SeedOption) is { } seed)
         {
@@ -59,7 +95,8 @@ internal static class DisksCommand
             return !result.IsFailure;
         }
 
-        var seeds = Enumerable.Range(parsed.GetValue(FromOption), parsed.GetValue(RunsOption));
+        var seeds = Enumerable.Range(parsed.GetValue(FromOption), SeedMax)
+            .Where(SelectionOf(parsed)).Take(parsed.GetValue(RunsOption));
         return RunCases(new CaseRunner(parsed.GetValue(JobsOption), trace: null).Run(seeds), output);
     }
 
@@ -76,17 +113,5 @@ internal static class DisksCommand
         output.WriteLine($"= {results.Count} cases with {results.Sum(result => result.Faults.Count)} faults in "
             + $"{Environment.CpuUsage.TotalTime.TotalSeconds:F0} s of CPU time");
         return !results.Exists(result => result.IsFailure);
-    }
-
-    private static bool CheckPlants(string names, ParseResult parsed, TextWriter output)
-    {
-        var bugs = names == "all"
-            ? [.. Plants.All.Where(bug => bug.FoundBy == DiskPins.FoundBy)] : PlantCommand.Parse(names);
-        var pins = new DiskPins(new CaseRunner(jobs: 1, trace: null), output);
-
-        var found = bugs.Count(parsed.GetValue(RepinOption) ? pins.Repin : pins.Check);
-        output.WriteLine($"= {found} of {bugs.Count} planted bugs found in "
-            + $"{Environment.CpuUsage.TotalTime.TotalSeconds:F0} s of CPU time");
-        return found == bugs.Count;
     }
 }

@@ -15,15 +15,27 @@ public static class Plants
     public static IReadOnlyList<PlantedBug> All { get; } = [];
 
     private static readonly bool[] InForce = new bool[All.Count];
+    private static readonly bool[] WasEvaluated = new bool[All.Count];
 
-    public static bool Has(int number) => InForce[number];
+    public static bool Has(int number)
+    {
+        WasEvaluated[number] = true;
+        return InForce[number];
+    }
 
     /// <summary>Activates the bugs. Call this before the first node starts, or between the runs of a search.</summary>
     public static void Set(params IEnumerable<PlantedBug> bugs)
     {
         Array.Clear(InForce);
+        Array.Clear(WasEvaluated);
         foreach (var bug in bugs) InForce[bug.Number] = true;
+
+        // The SDK, the backup library and kvctl cannot reference this class.
+        AppContext.SetData("KvStore.Planted", new Func<int, bool>(Has));
     }
+
+    /// <summary>Returns the bugs whose switches have been evaluated since the last <see cref="Set"/>.</summary>
+    public static IReadOnlySet<PlantedBug> Evaluated() => All.Where(bug => WasEvaluated[bug.Number]).ToHashSet();
 
     /// <exception cref="ArgumentException">A name is unknown. The message lists the valid names.</exception>
     public static IReadOnlyList<PlantedBug> Parse(string names) =>

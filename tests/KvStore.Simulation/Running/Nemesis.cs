@@ -24,6 +24,7 @@ internal sealed class Nemesis(SimulationRun run, FaultPlan plan)
         var end = fault.Fault.Begin(new FaultScene(run, new VirtualRandom(fault.Seed), fault.Time));
         if (end is null) return;
         Injected++;
+        run.Count($"faults of the kind {fault.Fault.Name}");
         run.Cluster.Trace.Event((ulong)fault.Number, fault.Seed);
         run.Cluster.Trace.Line(
             () => $"fault {fault.Number}: {fault.Fault.Name} for {fault.Time.TotalMilliseconds:F0} ms; down: "

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Simulation.Planting;
 
 namespace KvStore.Metamorphic.WholeStack.ChangeFeeds;
 
@@ -7,27 +8,27 @@ internal static class ChangeFeedCommand
 {
     private const string Name = "stack change-feed";
 
-    /// <summary>The gate's seeds are 0 to this number minus one. Only they may find planted bugs.</summary>
-    private const ulong GateSeeds = 3;
-
     private static readonly SeedsCommand Command = new("change-feed",
         "Compares the copies that consumers of a change feed keep with a simulated cluster under faults.",
-        first: 0, GateSeeds);
+        first: 0, runs: 3);
 
-    private static readonly PlantOptions Planted = new(Command, Name, foundBy: "change-feed", GateSeeds);
+    private static readonly PlantOption Plant = new(Command.Line);
 
     private static readonly Option<bool>
         TraceOption = Command.Line.Flag("--trace", "Prints every fault, log message and checkpoint");
 
-    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, parsed =>
+    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, RunSeedsAsync);
+
+    /// <exception cref="Tools.UsageException">The options are invalid.</exception>
+    public static SeedRunner RunnerOf(string[] words)
     {
-        var search = Planted.SearchOf(parsed, Command.SeedsOf(parsed), seed => new ChangeFeedRun(seed).RunAsync());
-        return search is null ? RunSeedsAsync(parsed) : search.FindAsync();
-    });
+        Command.Line.ParseOrThrow(words);
+        return new SeedRunner(seed => new ChangeFeedRun(seed).RunAsync()) { FirstSeed = 0 };
+    }
 
     private static Task<bool> RunSeedsAsync(ParseResult parsed)
     {
-        var plant = Planted.Activate(parsed);
+        var plant = Plant.Activate(parsed);
         return SeedsCommand.RunSeedsAsync(Command.SeedsOf(parsed), seed => $"{Name} --seed {seed} --trace{plant}",
             RunSeedAsync, cpu => Console.WriteLine($"{cpu.TotalSeconds:F1} s of CPU time"));
 

@@ -24,6 +24,9 @@ internal static class ProcedureList
         Recovers with { HasSpareNodes = false },
     ];
 
+    /// <summary>The operator does nothing. No seed selects this.</summary>
+    public static ProcedureKind None { get; } = new("no procedure", world => new Procedure(world));
+
     public static IEnumerable<string> Names => Turns.Select(kind => kind.Name).Distinct();
 
     public static ProcedureKind Of(ulong seed) => Turns[seed % (ulong)Turns.Length];

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using KvStore.Simulation.Planting;
+using KvStore.Tools;
 
 namespace KvStore.Metamorphic.WholeStack.Transactions;
 
@@ -7,36 +9,58 @@ internal static class TransactionsCommand
 {
     private const string Name = "stack transactions";
 
-    /// <summary>The gate's seeds are 0 to this number minus one. Only they may find planted bugs.</summary>
-    private const ulong GateSeeds = 42;
-
-    /// <summary>Some combinations are rare in the gate, so any change of the code can lose them.</summary>
+    /// <summary>Some combinations are rare, so the requested seeds may lack them.</summary>
     private const int FurtherSeedsMax = 150;
 
     private static readonly SeedsCommand Command = new("transactions",
         "Runs generated transactions on simulated clusters, and checks them for strict serializability.",
-        first: 0, GateSeeds);
+        first: 0, runs: 42);
 
-    private static readonly PlantOptions Planted = new(Command, Name, foundBy: "transactions", GateSeeds);
+    private static readonly PlantOption Plant = new(Command.Line);
+
+    private static readonly Option<TransactionFaults?> FaultsOption = Command.Line.Choice<TransactionFaults?>(
+        "--faults", null, [.. Enum.GetValues<TransactionFaults>()], "Skips the seeds with other faults");
 
     private static readonly Option<bool>
         CoverageOption = Command.Line.Flag("--coverage",
             "Adds seeds until every kind of read has committed and conflicted on every commit path, or fails"),
+        OneGroupOption = Command.Line.Flag("--one-group", "Skips the seeds that spread the data over several groups"),
+        AcrossGroupsOption = Command.Line.Flag("--across-groups", "Skips the seeds that keep the data in one group"),
+        PreviousOption = Command.Line.Flag("--previous", "Skips the seeds that start at the newest cluster version"),
+        NewestOption = Command.Line.Flag("--newest", "Skips the seeds that start at the previous cluster version"),
+        RacesOption = Command.Line.Flag("--races", "Skips the seeds whose callers do more than race for seats"),
         TraceOption = Command.Line.Flag("--trace", "Prints every fault, log message and call");
 
-    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, parsed =>
+    public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, RunSeedsAsync);
+
+    /// <exception cref="UsageException">The options are invalid.</exception>
+    public static SeedRunner RunnerOf(string[] words) =>
+        new(seed => new TransactionsRun(seed, coverage: new()).RunAsync())
+        {
+            FirstSeed = 0,
+            Selects = SelectionOf(Command.Line.ParseOrThrow(words)),
+        };
+
+    /// <summary>Returns whether the options select a seed.</summary>
+    private static Func<ulong, bool> SelectionOf(ParseResult parsed)
     {
-        var seeds = Command.SeedsOf(parsed);
-        var search = Planted.SearchOf(parsed, seeds, seed => new TransactionsRun(seed, coverage: new()).RunAsync());
-        return search is null ? RunSeedsAsync(parsed) : search.FindAsync();
-    });
+        return Enumerable.Range(0, TransactionsSetup.Period).Any(seed => Selects((ulong)seed))
+            ? Selects : throw new UsageException("The options contradict each other, so they select no seed.");
+
+        bool Selects(ulong seed) => new TransactionsSetup(seed) is var setup
+            && (parsed.GetValue(FaultsOption) is not { } faults || setup.Faults == faults)
+            && !parsed.GetValue(setup.Groups == 1 ? AcrossGroupsOption : OneGroupOption)
+            && !parsed.GetValue(setup.StartsAtOldVersion ? NewestOption : PreviousOption)
+            && (setup.OnlyRaces || !parsed.GetValue(RacesOption));
+    }
 
     private static async Task<bool> RunSeedsAsync(ParseResult parsed)
     {
         var coverage = new CommitCoverage();
-        var plant = Planted.Activate(parsed);
+        var plant = Plant.Activate(parsed);
         var hasPassed = await SeedsCommand.RunSeedsAsync(
-            Seeds(), seed => $"{Name} --seed {seed} --trace{plant}", RunSeedAsync, Summarize);
+            Seeds().Where(SelectionOf(parsed)), seed => $"{Name} --seed {seed} --trace{plant}", RunSeedAsync,
+            Summarize);
 
         if (!LacksCoverage()) return hasPassed;
         Console.WriteLine("FAILED: the table has a 0. Extend the generator, so that it reaches that combination.");

@@ -18,37 +18,23 @@ internal sealed class TransactionsRun
     private readonly GeneratedHistory _history;
     private readonly CommitPaths _paths;
     private readonly LostPrepares? _lostPrepares;
-    private readonly Faults _faults;
+    private readonly TransactionFaults _faults;
     private readonly int _groups;
     private readonly bool _startsAtOldVersion, _onlyRaces;
     private bool _isOver;
 
     public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null)
     {
-        // The periods have no common factor, so consecutive seeds go through all combinations.
-        _faults = (Faults)(seed % 3);
-        _groups = seed % 5 == 0 ? 1 : 2 + (int)(seed % 5 % 2);
-        _startsAtOldVersion = seed % 7 < 3;
-        _onlyRaces = _faults == Faults.LostPrepares && _groups > 1 && seed % 2 == 1;
+        var setup = new TransactionsSetup(seed);
+        (_faults, _startsAtOldVersion, _onlyRaces) = (setup.Faults, setup.StartsAtOldVersion, setup.OnlyRaces);
 
         _world = new StackWorld(seed, new SimulationOptions { Trace = trace, Upgrades = _startsAtOldVersion });
-        _groups = Math.Min(_groups, _world.Primary.Core.Shape.DataGroups);
+        _groups = Math.Min(setup.Groups, _world.Primary.Core.Shape.DataGroups);
         _random = new Random(_world.Random.Next(int.MaxValue));
         _scene = _onlyRaces ? GeneratorScene.OfRaces(_random) : new GeneratorScene(_random);
         _history = new GeneratedHistory(() => _world.Clock.Now.Nanoseconds);
         _paths = new CommitPaths(_world, coverage);
-        _lostPrepares = _faults == Faults.LostPrepares ? new LostPrepares(_world, _random) : null;
-    }
-
-    private enum Faults
-    {
-        None,
-
-        /// <summary>Single commits stall halfway, while all groups keep serving the others.</summary>
-        LostPrepares,
-
-        /// <summary>The faults of nodes, disks and networks, and the rare answers of the stack simulation.</summary>
-        All,
+        _lostPrepares = _faults == TransactionFaults.LostPrepares ? new LostPrepares(_world, _random) : null;
     }
 
     public override string ToString() => $"{_groups} groups, faults {_faults}, "
@@ -119,7 +105,7 @@ internal sealed class TransactionsRun
         {
             await admin.Cluster.UpgradeAsync();
         }
-        catch (KvPreconditionFailedException e) when (_faults == Faults.All)
+        catch (KvPreconditionFailedException e) when (_faults == TransactionFaults.All)
         {
             _world.Log(() => $"the upgrade needs all nodes: {e.Message}");
         }
@@ -149,7 +135,7 @@ internal sealed class TransactionsRun
             {
                 await action();
             }
-            catch (KvException e) when (_faults != Faults.None && GeneratedHistory.IsOutage(e))
+            catch (KvException e) when (_faults != TransactionFaults.None && GeneratedHistory.IsOutage(e))
             {
                 _world.Log(() => $"a call has failed ({e.Outcome}): {e.Message}");
             }
@@ -160,7 +146,7 @@ internal sealed class TransactionsRun
     {
         // Each replacement of an index gives the races one chance, so they need more time.
         if (_lostPrepares is not null) await _lostPrepares.RunAsync(_onlyRaces ? 3 * LoadSeconds : LoadSeconds);
-        else if (_faults == Faults.All) await _world.Primary.DisturbAsync(LoadSeconds, lastingSeconds: 0);
+        else if (_faults == TransactionFaults.All) await _world.Primary.DisturbAsync(LoadSeconds, lastingSeconds: 0);
         else await _world.PassAsync(LoadSeconds);
     }
 }
