@@ -40,8 +40,9 @@ public sealed partial class StoredDataTests
         Assert.Empty(release.UnopenedNodes);
 
         // A node that misreads its files fetches the data from the other nodes, and then serves the right keys.
-        var reports = release.Log.Where(line => Corruption().IsMatch(line)).ToList();
-        if (version == "0.9.0") Assert.NotEqual(0, reports.RemoveAll(StoredCorruption().IsMatch));
+        var reports = release.Log.Where(line => line.Contains("corrupt", StringComparison.OrdinalIgnoreCase))
+            .ToList();
+        if (version == "0.9.0") reports.RemoveAll(StoredCorruption().IsMatch);
         Assert.True(reports.Count == 0, string.Join('\n', reports));
     }
 
@@ -254,9 +255,6 @@ public sealed partial class StoredDataTests
     /// </summary>
     [GeneratedRegex("^(queue|scheduler|[az]/t)/|/brief$")]
     private static partial Regex JobsAndTransfers();
-
-    [GeneratedRegex("(?<!; 0 files are )corrupt")]
-    private static partial Regex Corruption();
 
     /// <summary>The cluster of 0.9.0 has lost one record, and so has its node 6.</summary>
     [GeneratedRegex(": 1 records are lost|/node-6/")]

@@ -66,8 +66,10 @@ internal sealed class StoredRelease(string version) : IDisposable
     /// <summary>Starts the nodes with the settings that the release has stored, and waits until all serve.</summary>
     public async Task<StoredCluster> StartAsync(params int[] nodes)
     {
+        // The background scrub is off, because the date and the test's duration would decide what it reports.
         var options = nodes.Select(node => KvStoreServerOptionsReader.Read(
-            ["--config", Path.Combine(Nodes, $"node-{node}.json")], new Dictionary<string, string>())).ToList();
+            ["--config", Path.Combine(Nodes, $"node-{node}.json"), "--ScrubIntervalSeconds=0"],
+            new Dictionary<string, string>())).ToList();
         _startedDirectories.UnionWith(options.Select(each => each.DataDirectory));
 
         var cluster = new StoredCluster(options, TlsVariables(), _log);
