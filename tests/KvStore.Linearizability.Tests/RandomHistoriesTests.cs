@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using FsCheck;
 using FsCheck.Fluent;
+using KvStore.Tests;
 using Xunit.Abstractions;
 
 namespace KvStore.Linearizability.Tests;
@@ -39,7 +39,7 @@ public sealed class RandomHistoriesTests(ITestOutputHelper output)
                 if (!expected && !IsRightPlace(history, result)) return false;
             }
             return true;
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(4000).WithEndSize(1_000_000));
+        }).CheckSeeded(4000, endSize: 1_000_000);
 
         output.WriteLine($"{legal} legal, {illegal} illegal");
         Assert.True(illegal > 500, $"only {illegal} of the mutations were illegal");

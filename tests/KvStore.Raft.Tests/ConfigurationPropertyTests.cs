@@ -1,6 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Raft.Replication;
+using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
@@ -17,7 +18,7 @@ public sealed class ConfigurationPropertyTests
             var naive = numbers.Length == 0
                 ? long.MaxValue : numbers.Where(v => numbers.Count(w => w >= v) > numbers.Length / 2).Max();
             return naive == Quorum.MajorityReaches([.. numbers]);
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void A_vote_is_decided_when_no_further_answer_can_change_it() =>
@@ -29,7 +30,7 @@ public sealed class ConfigurationPropertyTests
             bool Wins(int y) => n == 0 || y > n / 2;
             var expected = Wins(granted) ? VoteOutcome.Won : Wins(n - refused) ? VoteOutcome.Pending : VoteOutcome.Lost;
             return expected == Quorum.Votes(n, granted, refused);
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     /// <summary>
     /// Safety depends on this property: every quorum of a configuration intersects every quorum of the next one.
@@ -48,7 +49,7 @@ public sealed class ConfigurationPropertyTests
                 current = next;
             }
             return true;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void Encoding_round_trips() =>
@@ -58,7 +59,7 @@ public sealed class ConfigurationPropertyTests
             foreach (var change in Changes(choices))
                 if (current.TryApply(change, out var next, out _)) current = next;
             return current.Equals(Configuration.Decode(current.Encode()));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void Encoding_is_frozen() => Assert.Equal(

@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Tests;
 
@@ -14,11 +13,10 @@ public sealed class FencingModelTests
 
     [Fact]
     public void The_tables_do_what_a_simple_model_does_and_no_older_token_is_ever_accepted() =>
-        Check.One(Config.QuickThrowOnFailure.WithMaxTest(TestSize.Of(30, 100)),
-            Prop.ForAll(Gen.Choose(0, 255).ArrayOf(StepsMax).ToArbitrary(), steps =>
+        Prop.ForAll(Gen.Choose(0, 255).ArrayOf(StepsMax).ToArbitrary(), steps =>
         {
             var model = new FencingModel();
             foreach (var step in steps) model.Do(step);
             model.Finish();
-        }));
+        }).CheckSeeded(TestSize.Of(30, 100));
 }

@@ -1,8 +1,8 @@
-using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Placement;
 
@@ -76,7 +76,7 @@ public sealed class RangePlacementTests
 
     private static void ForAll(Func<int, int, bool> holds) =>
         Prop.ForAll(Gen.Choose(1, 120).Zip(Gen.Choose(1, 12)).ToArbitrary(), size => holds(size.Item1, size.Item2))
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(40));
+            .CheckSeeded(40);
 
     private static List<(RangeId, KeyspaceId)> Ranges(int count) =>
         Enumerable.Range(1, count).Select(i => (new RangeId((ulong)i), KeyspaceId.Default)).ToList();

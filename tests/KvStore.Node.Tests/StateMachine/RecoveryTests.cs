@@ -1,9 +1,9 @@
-using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.StateMachine;
 
@@ -16,8 +16,7 @@ public sealed class RecoveryTests
 
     [Fact]
     public void Checkpoints_and_crashes_at_any_place_change_nothing() =>
-        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), StaysTheSame).Check(
-            Config.QuickThrowOnFailure.WithMaxTest(60));
+        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), StaysTheSame).CheckSeeded(60);
 
     [Fact]
     public void The_random_logs_do_reach_every_kind_of_effect()

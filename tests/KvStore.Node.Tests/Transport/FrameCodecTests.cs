@@ -4,6 +4,7 @@ using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Raft;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Transport;
 
@@ -39,7 +40,7 @@ public class FrameCodecTests
         var decoded =
             FrameCodec.Decode(GroupMessage.Parser.ParseFrom(FrameCodec.Encode(new GroupId(3), message).ToByteArray()));
         return Equal(message, decoded);
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     private static bool Equal(RaftMessage a, RaftMessage b) =>
         (a.Kind, a.From, a.To, a.Term, a.Index, a.LogTerm, a.Commit, a.HintIndex) == (b.Kind, b.From, b.To, b.Term,

@@ -1,7 +1,7 @@
 using System.Text;
-using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Node.Watches;
+using KvStore.Tests;
 
 namespace KvStore.Node.Tests.Watches;
 
@@ -9,8 +9,7 @@ public class IntervalTreeTests
 {
     [Fact]
     public void It_finds_what_a_list_finds() =>
-        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), FindsTheSame).Check(
-            Config.QuickThrowOnFailure.WithMaxTest(100));
+        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), FindsTheSame).CheckSeeded();
 
     private static void FindsTheSame(int seed)
     {

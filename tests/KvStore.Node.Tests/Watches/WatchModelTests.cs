@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using KvStore.Node.Watches;
 using KvStore.Tests;
@@ -15,8 +14,8 @@ public class WatchModelTests
 
     [Fact]
     public void Every_watch_tells_what_was_written_in_order_once_and_whole() =>
-        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed => new Run(seed).Holds()).Check(
-            Config.QuickThrowOnFailure.WithMaxTest(TestSize.Of(15, 60)));
+        Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed => new Run(seed).Holds())
+            .CheckSeeded(TestSize.Of(15, 60));
 
     private sealed class Run(int seed)
     {
