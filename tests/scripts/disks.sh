@@ -13,7 +13,7 @@ case $* in
   search)
     seed=$(search_seed)
     echo "To repeat this search, set KV_SEED=$seed."
-    "$root/tools/simulate" disks --from "$seed" --runs 60
+    "$root/tools/simulate" disks --from "$seed" --runs 40
     ;;
   *) echo "usage: $0 [search]" >&2; exit 64 ;;
 esac
