@@ -1,4 +1,4 @@
-"""Runs every scenario through every SDK. tests/scripts/clients.sh starts the clusters."""
+"""Runs the scenarios through the SDKs. tests/scripts/clients.sh starts the clusters."""
 
 import importlib
 import pkgutil
@@ -8,24 +8,13 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from harness import batching
 from harness.drivers import FLAVOURS, Driver
 from harness.scenario import SCENARIOS, Lane, Scenario
+from harness.selection import variants_of
 from harness.stage import Stage
 
 for module in pkgutil.iter_modules(["scenarios"]):
     importlib.import_module(f"scenarios.{module.name}")
-
-
-def variants_of(scenario: Scenario) -> list[str]:
-    variants = ["together"] if scenario.together else scenario.flavours
-
-    if batching.SETUP:
-        is_slow = scenario.lane is Lane.WAITING or (scenario.together and scenario.lane is Lane.SECURE)
-        return batching.select(scenario.name, variants, is_slow=is_slow)
-
-    return variants
-
 
 RUNS = {f"{each.name}-{variant}": (each, variant) for each in SCENARIOS for variant in variants_of(each)}
 

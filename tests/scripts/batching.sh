@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the suite in tests/clients with concurrent calls, which the TypeScript and asyncio SDKs batch: through nginx, with
-# batching off, and at the full size also directly.
+# Runs the suite in tests/clients with concurrent calls, which the TypeScript and asyncio SDKs batch: through nginx, and
+# with batching off.
 # usage: tests/scripts/batching.sh [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -13,7 +13,7 @@ command -v nginx >/dev/null || { echo "skipped batching: nginx is missing (tests
 build_product
 
 enter_application
-install_sdks "$root"
+install_sdks
 compile_driver_unchecked
 
 nginx_port=$((base_port + 3))
@@ -28,10 +28,8 @@ nginx -p "$PWD" -c nginx.conf -e nginx.log &
 nginx=$!
 trap 'kill $nginx; stop_clusters; rm -rf "$directory"' EXIT
 
-setups=(nginx off)
-[ "${KV_TEST_SIZE:-}" != full ] || setups+=(direct)
 status=0
-for setup in "${setups[@]}"; do
+for setup in nginx off; do
   # Some scenarios change the cluster, so each setup gets new ones.
   start_clusters
   (

@@ -1,70 +1,81 @@
 #!/usr/bin/env bash
-# Lints the SDKs in clients/, installs their packages outside the checkout, and tests them against real nodes. It runs
-# the examples of the READMEs and the guides, each SDK's own tests, a client generated from the OpenAPI document, the
-# suite in tests/clients, and the shop sample with its workers.
-# usage: tests/scripts/clients.sh [OPTION OF pytest...]
+# Installs the packages of the SDKs in clients/ outside the checkout, and tests them against real nodes.
+#   By default    Each scenario of tests/clients runs once per language, beside the SDKs' own tests, linters and type checks.
+#   With "long"   It runs the other scenarios, the examples of the READMEs and the guides, a client generated from the
+#                 OpenAPI document, and the shop sample with its workers.
+# With options, it runs only the selected scenarios.
+# usage: tests/scripts/clients.sh [long] [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+. "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/sdks.sh"
 need_sdk_tools clients
+export SUITE_FORM=short SECURE_NODES=1
+[ "${1:-}" != long ] || { SUITE_FORM=long SECURE_NODES=3; shift; }
 build_product
 enter_application
-install_sdks "$root"
-[ -n "$(find . -name '*.whl' -perm -444)" ] || { echo "Other users cannot read the wheel."; exit 1; }
-start_clusters
-export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
+install_sdks
 
-# extract LANGUAGE PAGE: prints the examples of a page as one program, with the ports of these clusters.
-extract() {
-  sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" "$2" | grep -v '^```' |
-    sed -E "s|http://127.0.0.1:7101|http://127.0.0.1:$plain_port|; s|https://127.0.0.1:7101|https://127.0.0.1:$base_port|"
-}
-# run_examples SOURCE COMMAND...: the program must print the lines that its comments announce with "=>".
-run_examples() {
-  "${@:2}" >printed
-  sed -nE 's/.*(\/\/|#) => //p' "$1" | diff --label "$1" - printed
-  (cd ../plain && run_kvctl --endpoints "127.0.0.1:$plain_port" del --all)
-}
-extract typescript "$root/clients/typescript/README.md" >example_readme.ts
-extract python "$root/clients/python/README.md" >example_readme.py
-for page in "$root"/docs/guide/*.md; do
-  program=example_$(basename "$page" .md | tr - _)
-  ! grep -qx '```typescript' "$page" || extract typescript "$page" >"$program.ts"
-  ! grep -qx '```python' "$page" || extract python "$page" >"$program.py"
+if [ $# -gt 0 ]; then
+  compile_driver_unchecked
+  start_clusters
+  run_suite "$@"
+  exit
+fi
+
+for language in python typescript; do
+  for page in "$root/clients/$language/README.md" "$root"/docs/guide/*.md; do extract_examples $language "$page"; done
 done
-curl --silent --show-error --fail --noproxy '*' "http://127.0.0.1:$plain_port/v1/openapi.json" >openapi.json
-"$node_tools/.bin/openapi-typescript" openapi.json --output openapi.d.ts >/dev/null
+cp "$root"/samples/Shop/workers/* .
+cp -r "$root/clients/typescript/test" typescript-tests
 
-cp "$root"/samples/Shop/workers/* "$root/clients/typescript/test/generated.ts" .
-"$node_tools/.bin/tsc" --strict --skipLibCheck --target es2022 --module nodenext --types node \
-  example_*.ts driver.ts generated.ts shipments.mts
-for program in example_*.ts; do run_examples "$program" node "${program%.ts}.js"; done
-for program in example_*.py; do run_examples "$program" python3 "$program"; done
-node generated.js "https://127.0.0.1:$base_port"
+project=$root/clients/python/pyproject.toml
+test_python() { pytest --quiet -p no:cacheprovider -c "$project" "$@"; }
+test_typescript() { "$node_tools/.bin/vitest" run --root typescript-tests "$@"; }
 
-# These checks do not use the two clusters started above, so they can run while the conformance suite waits for TTLs and
-# timeouts.
 check_each_sdk() {
-  local project=$root/clients/python/pyproject.toml
+  [ -n "$(find . -name '*.whl' -perm -444)" ] || { echo "Other users cannot read the wheel."; exit 1; }
   (cd "$root/clients/typescript" && node_modules/.bin/eslint --max-warnings 0)
-  cp -r "$root/clients/typescript/test" typescript-tests
   "$node_tools/.bin/tsc" -p typescript-tests
-  "$node_tools/.bin/vitest" run --root typescript-tests
-  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/clients samples/Shop)
-  mypy --config-file "$project" --no-error-summary site/kvstore ./*.py harness scenarios python_driver
-  mypy --config-file "$project" --no-error-summary "$root"/clients/python/{tests,docs,benchmark}
-  pytest --quiet -p no:cacheprovider -c "$project" "$root/clients/python/tests"
-  [ ! -e "$root/.git" ] || "${pip[@]}" --no-build-isolation --target from-git "git+file://$root#subdirectory=clients/python"
+  test_typescript --exclude '{readme,testing}.test.ts'
+
+  (cd "$root" && ruff check --quiet --config "$project" clients/python tests/clients tests/scripts/older-*/ samples/Shop)
+  check_python_types site/kvstore ./*.py harness scenarios python_driver "$root"/tests/scripts/older-*/*.py
+  check_python_types "$root"/clients/python/{tests,docs,benchmark}
+  test_python "$root/clients/python/tests" --ignore "$root/clients/python/tests/test_fixtures.py"
 }
-check_each_sdk >checks.log 2>&1 &
-checks=$!
-status=0
-run_suite "$@" || status=1
-if [ $# -eq 0 ]; then
+
+run_short_form() {
+  local checks status=0
+  compile_typescript example_*.ts driver.ts shipments.mts
+  start_clusters
+
+  # These checks do not use the two clusters, so they can run while the scenarios wait for TTLs and timeouts.
+  check_each_sdk >checks.log 2>&1 & checks=$!
+  run_suite || status=1
+  stop_clusters
+  wait $checks || { cat checks.log; status=1; }
+  exit $status
+}
+
+run_long_form() {
+  [ ! -e "$root/.git" ] || "${pip[@]}" --no-build-isolation --target from-git "git+file://$root#subdirectory=clients/python"
+  # These tests start nodes of their own, or generate more cases at the full size.
+  quietly test_python "$root/clients/python/tests/test_fixtures.py"
+  KV_TEST_SIZE=full quietly test_typescript {readme,testing,batching,http}.test.ts
+
+  start_clusters
+  curl --silent --show-error --fail --noproxy '*' "http://127.0.0.1:$plain_port/v1/openapi.json" >openapi.json
+  "$node_tools/.bin/openapi-typescript" openapi.json --output openapi.d.ts >/dev/null
+  cp typescript-tests/generated.ts .
+  compile_typescript example_*.ts driver.ts generated.ts shipments.mts
+  run_examples
+  node generated.js "https://127.0.0.1:$base_port"
+
+  run_suite
   is_test_run || build samples/Shop
   SECURE_PORT=$base_port PLAIN_PORT=$plain_port python3 shop_saga.py "$root/samples/Shop/bin/$configuration/net10.0/Shop.dll" ||
-    { tail -n 20 shop.log payments.log shipments.log; status=1; }
-fi
-stop_clusters
-wait $checks || { cat checks.log; status=1; }
-exit $status
+    { tail -n 20 shop.log payments.log shipments.log; exit 1; }
+}
+
+run_${SUITE_FORM}_form

@@ -13,7 +13,7 @@ directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
 mkdir "$directory/app"
 cd "$directory/app"
-install_sdks "$root"
+install_sdks
 compile_driver_unchecked
 
 # run_workload OPTION...: the subshell is needed because run_jepsen replaces its shell.

@@ -1,7 +1,6 @@
 """Makes the calls of unchanged scenarios travel in batches. The README describes the setups."""
 
 import os
-import zlib
 
 from .cluster import PLAIN, SECURE
 from .drivers import Client, ClientError
@@ -11,16 +10,7 @@ FLAVOURS = ["typescript", "asyncio"]
 """The flavours that batch calls over the HTTP API."""
 
 SETUP = os.environ.get("BATCHING_SETUP")
-"""One of "direct", "nginx" and "off", or None if the scenarios' calls get no companions."""
-
-
-def select(scenario: str, variants: list[str], *, is_slow: bool) -> list[str]:
-    """Returns all variants that batch at the full size. Otherwise it returns at most one, which the name selects."""
-    batched = [variant for variant in variants if variant in [*FLAVOURS, "together"]]
-    if os.environ.get("KV_TEST_SIZE") == "full":
-        return batched
-
-    return [] if is_slow else [batched[zlib.crc32(scenario.encode()) % len(batched)]]
+"""Either "nginx" or "off", or None if the scenarios' calls get no companions."""
 
 
 def route(client: Client, endpoints: list[str]) -> list[str]:

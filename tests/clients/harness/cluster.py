@@ -18,14 +18,15 @@ PASSWORD = (CERTIFICATES / "app.password").read_text().strip()
 
 @dataclass(frozen=True)
 class Cluster:
-    """Three nodes, which a scenario inspects and changes without an SDK."""
+    """Nodes that a scenario inspects and changes without an SDK."""
 
     scheme: str
     base_port: int
+    nodes: int = 3
 
     @property
     def ports(self) -> list[int]:
-        return [self.base_port + node for node in range(3)]
+        return [self.base_port + node for node in range(self.nodes)]
 
     @property
     def endpoints(self) -> list[str]:
@@ -84,4 +85,4 @@ class Cluster:
 
 
 PLAIN = Cluster("http", int(os.environ["PLAIN_PORT"]))
-SECURE = Cluster("https", int(os.environ["SECURE_PORT"]))
+SECURE = Cluster("https", int(os.environ["SECURE_PORT"]), int(os.environ.get("SECURE_NODES", "3")))

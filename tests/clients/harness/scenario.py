@@ -24,6 +24,7 @@ class Scenario:
     flavours: list[str]
     lane: Lane
     together: bool
+    is_long: bool
 
     @property
     def name(self) -> str:
@@ -33,16 +34,19 @@ class Scenario:
 SCENARIOS: list[Scenario] = []
 
 
-def scenario(lane: Lane = Lane.QUICK, *, lacking: str = "", together: bool = False) -> Callable[[Body], Body]:
+def scenario(
+    lane: Lane = Lane.QUICK, *, lacking: str = "", together: bool = False, is_long: bool = False
+) -> Callable[[Body], Body]:
     """Registers a scenario.
 
     Args:
         lacking: A flavour that does not have the feature.
         together: Runs the scenario once with the drivers of all flavours, because it does something expensive.
+        is_long: Leaves the scenario to the long form of the suite, because it needs much CPU time.
     """
 
     def register(body: Body) -> Body:
-        SCENARIOS.append(Scenario(body, [each for each in FLAVOURS if each != lacking], lane, together))
+        SCENARIOS.append(Scenario(body, [each for each in FLAVOURS if each != lacking], lane, together, is_long))
         return body
 
     return register

@@ -37,11 +37,11 @@ def transactions_that_get_keys_show_no_anomaly(stage: Stage) -> None:
     assert_no_anomaly(stage, read_by_keys)
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def transactions_that_scan_show_no_anomaly(stage: Stage) -> None:
     assert_no_anomaly(stage, read_by_scan)
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def transactions_that_query_an_index_show_no_anomaly(stage: Stage) -> None:
     assert_no_anomaly(stage, read_by_index)

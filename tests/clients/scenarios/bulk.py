@@ -76,7 +76,7 @@ def many_large_values_come_from_one_snapshot(stage: Stage) -> None:
     assert [key for key, value in zip(wanted, values, strict=True) if value != expected.get(key)] == []
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def many_large_values_stay_consistent_without_their_history(stage: Stage) -> None:
     """After every response, a transaction changes another pair of keys, whose earlier revisions are compacted."""
     keyspace = create_keyspace(stage, "never")
@@ -127,7 +127,7 @@ def a_transaction_reads_many_keys_and_conflicts_on_each(stage: Stage) -> None:
         assert commits.result() == (changed == other)
 
 
-@scenario()
+@scenario(is_long=True)
 def a_prefix_with_too_many_index_entries_is_deleted_in_steps(stage: Stage) -> None:
     kv, indexed = stage.kv, f"{stage.name}/"
     tenant, neighbours = f"{indexed}b/", [f"{indexed}b", f"{indexed}b0"]
@@ -145,7 +145,7 @@ def a_prefix_with_too_many_index_entries_is_deleted_in_steps(stage: Stage) -> No
     kv.drop_index(indexed, "tags")
 
 
-@scenario()
+@scenario(is_long=True)
 def a_deletion_in_steps_ends_although_a_writer_stays_ahead(stage: Stage) -> None:
     """After every response, the writer appends keys until there are more of them than one step deletes."""
     old = [*(f"{stage.name}/a{number}" for number in range(600)), f"{stage.name}/z"]
@@ -164,7 +164,7 @@ def a_deletion_in_steps_ends_although_a_writer_stays_ahead(stage: Stage) -> None
     assert [kv.count(appended), deleted] == [remaining, len(old) + next(numbers) - remaining]
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def bulk_calls_accept_the_longest_keys_while_their_range_splits(stage: Stage) -> None:
     """The keys reach the documented limit of `get_many`, and they fill several pages of a list."""
     keyspace, count = create_keyspace(stage, "anywhere"), 3 * 2**20 // (LONGEST_KEY + 100)
@@ -198,7 +198,7 @@ def a_deletion_in_steps_needs_a_prefix_and_a_current_fence(stage: Stage) -> None
     assert kv.count("") == 1
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def a_tenant_reads_and_deletes_only_its_own_prefix(stage: Stage) -> None:
     name, prefix, admin = f"t{stage.name}", f"{stage.name}/acme/", stage.sign_in()
     SECURE.kvctl("role", "add", name)

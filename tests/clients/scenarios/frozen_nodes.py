@@ -106,7 +106,7 @@ def every_call_fails_over_from_a_frozen_node(stage: Stage) -> None:
     stage.rival.drop_index(indexed, "team")
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def every_call_leaves_a_leader_that_is_stopped_by_a_signal(stage: Stage) -> None:
     """The leader of the first range is also the node that the clients of the HTTP API connect to first."""
     indexed, admin = f"0{stage.name}/", stage.sign_in()

@@ -46,7 +46,7 @@ def a_keyspace_with_its_own_locks_separates_them_for_all_clients(stage: Stage) -
     assert [line for line in staging.logs() if keyspace in line] == []
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def a_node_that_has_missed_a_new_keyspace_reports_its_own_locks(stage: Stage) -> None:
     """The requests wait at a paused node, so they race with its copy of the new cluster map."""
     keyspace = f"k{stage.name}"

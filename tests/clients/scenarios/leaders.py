@@ -63,7 +63,7 @@ def assign_leaders(groups: list[int], nodes: list[int]) -> Leaderships:
     return dict(wait_until(try_to_assign))
 
 
-@scenario(Lane.SECURE, lacking="dotnet", together=True)
+@scenario(Lane.SECURE, lacking="dotnet", together=True, is_long=True)
 def calls_go_to_the_current_leaders_of_their_ranges(stage: Stage) -> None:
     keyspace, token = f"k{stage.name}", SECURE.send("POST", "tokens", {"name": "app", "password": PASSWORD})["token"]
     SECURE.kvctl("cluster", "balance", "--pause")

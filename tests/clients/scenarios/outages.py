@@ -30,7 +30,7 @@ def move_range(start: str) -> None:
     change_range("move", str(moved["range"]), str(next(e["group"] for e in ranges if e["group"] != moved["group"])))
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move(stage: Stage) -> None:
     """The test kills the node that the clients of the HTTP API connect to first."""
     SECURE.kvctl("cluster", "balance", "--pause")

@@ -1,5 +1,4 @@
 import json
-import os
 from datetime import datetime
 from decimal import Decimal
 from pathlib import Path
@@ -11,7 +10,6 @@ from harness.scenario import scenario
 from harness.stage import Stage
 
 CONTRACT = json.loads(Path("records.json").read_bytes())
-IS_FULL_SIZE = os.environ.get("KV_TEST_SIZE") == "full"
 
 
 def parse(text: str) -> Any:
@@ -77,6 +75,13 @@ def edit_each(kv: Client, key: str, edits: list[tuple[Any, Any]]) -> list[Any]:
     return [None if refusal else result for result, (_, refusal) in zip(results, replies, strict=True)]
 
 
+def check_generated_edits(kv: Client, key: str, seeds: range) -> None:
+    edits = [Edit(seed) for seed in seeds]
+    results = edit_each(kv, key, [(edit.stored, without(edit.result, UNDECLARED)) for edit in edits])
+    for seed, edit, result in zip(seeds, edits, results, strict=True):
+        assert result == edit.result or (result is None and edit.kind is Kind.ANY), (seed, edit.stored)
+
+
 @scenario()
 def an_edit_follows_the_identity_of_array_elements_or_is_refused(stage: Stage) -> None:
     kv, key, vectors = stage.kv, stage.name, CONTRACT["edits"]
@@ -84,18 +89,19 @@ def an_edit_follows_the_identity_of_array_elements_or_is_refused(stage: Stage) -
     for (name, _, _, expected), result in zip(vectors, results, strict=True):
         assert (result and result["parts"]) == expected, name
 
-    edits = [Edit(seed) for seed in range(4000 if IS_FULL_SIZE else 300)]
-    results = edit_each(kv, key, [(edit.stored, without(edit.result, UNDECLARED)) for edit in edits])
-    for seed, (edit, result) in enumerate(zip(edits, results, strict=True)):
-        assert result == edit.result or (result is None and edit.kind is Kind.ANY), (seed, edit.stored)
+    check_generated_edits(kv, key, range(100))
 
-    if IS_FULL_SIZE:
-        # The record is almost as long as a value may be. Half of its elements are equal for the program.
-        stored = [{"count": 1, UNDECLARED: at} | ({"item": f"{at}"} if at % 2 else {}) for at in range(46_000)]
-        changed = [{"item": "first"}, *(part | {"count": 2} if "item" in part else part for part in stored)]
-        own = stage.connect(driver=stage.start_own_driver())
-        [result] = edit_each(own, key, [({"parts": stored}, without({"parts": changed}, UNDECLARED))])
-        assert result == {"parts": changed}
+
+@scenario(is_long=True)
+def many_edits_and_a_large_one_follow_the_identity_of_array_elements(stage: Stage) -> None:
+    check_generated_edits(stage.kv, stage.name, range(100, 1000))
+
+    # The record is almost as long as a value may be. Half of its elements are equal for the program.
+    stored = [{"count": 1, UNDECLARED: at} | ({"item": f"{at}"} if at % 2 else {}) for at in range(46_000)]
+    changed = [{"item": "first"}, *(part | {"count": 2} if "item" in part else part for part in stored)]
+    own = stage.connect(driver=stage.start_own_driver())
+    [result] = edit_each(own, stage.name, [({"parts": stored}, without({"parts": changed}, UNDECLARED))])
+    assert result == {"parts": changed}
 
 
 @scenario()

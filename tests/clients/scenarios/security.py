@@ -33,7 +33,7 @@ def a_client_certificate_identifies_its_user(stage: Stage) -> None:
     assert connect_with(stage, f"CertificateFile={files}.crt;KeyFile={files}.key").increment(stage.name) == 1
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def calls_and_watches_survive_a_rotated_password(stage: Stage) -> None:
     user, key, file = f"u{stage.name}", stage.name, Path(f"{stage.name}.password").absolute()
     file.write_text("the first password\n")
@@ -77,7 +77,7 @@ def calls_and_watches_use_the_newest_token_of_a_file(stage: Stage) -> None:
     assert [[kv.next_change(key)[2] for _ in clients] for kv in clients] == [sums] * len(clients)
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def a_secret_file_is_read_in_the_encoding_of_its_byte_order_mark(stage: Stage) -> None:
     file = Path(f"{stage.name}.secret").absolute()
 

@@ -87,7 +87,7 @@ def applications_follow_a_promoted_standby(stage: Stage) -> None:
         next(steps, None)
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def clients_that_list_both_sites_use_the_open_one(stage: Stage) -> None:
     sites = Sites(stage.cleanup)
     first, second = (f"http://127.0.0.1:{port}" for port in (PRIMARY_PORT, STANDBY_PORT))

@@ -7,7 +7,7 @@ TEAM = [{"pointer": "", "type": "tenant"}, {"pointer": "/team"}]
 RED = {"eq": ["red"]}
 
 
-@scenario(Lane.SECURE)
+@scenario(Lane.SECURE, is_long=True)
 def a_tenant_queries_its_own_part_of_a_per_tenant_index(stage: Stage) -> None:
     admin, prefix, user = stage.sign_in(), f"{stage.name}/", f"u{stage.name}"
     for key in ("acme/kept", "acme/old", "acme2/secret"):

@@ -18,7 +18,7 @@ KVCTL_COMMANDS = ["put a b", "watch a", "lease list", "locks", "keyspace create 
 ADVICE = "upgrade all nodes"
 
 
-@scenario()
+@scenario(is_long=True)
 def a_call_that_the_nodes_do_not_know_asks_for_an_upgrade(stage: Stage) -> None:
     uses_grpc = stage.drivers[0].flavour == "dotnet"
     # The .NET SDK lists no indexes for nodes that have none.
