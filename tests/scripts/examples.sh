@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Runs every example in kvctl's help, unchanged, against a three-node cluster. Each must exit with 0. The examples are
 # read from the golden file Help.txt, which HelpTests compares with the real help.
+# usage: tests/scripts/examples.sh [HELP_FILE]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
+help=$(realpath "${1:-$root/tests/KvStore.Cli.Tests/Help.txt}")
 build_product
 claim_cluster
 # Put a kvctl wrapper on the PATH, because the examples call `kvctl` by name, also from subshells. The wrapper adds
@@ -109,6 +111,6 @@ while read -r example; do
     *) run "$example" ;;
   esac
   pass
-done < <(grep -A 1 '^Example:' "$root/tests/KvStore.Cli.Tests/Help.txt" | grep -v -e '^Example:' -e '^--' | awk '!seen[$0]++')
+done < <(grep -A 1 '^Example:' "$help" | grep -v -e '^Example:' -e '^--' | awk '!seen[$0]++')
 [ $count -ge 35 ] || fail "only $count examples were found"
 echo "= $count examples"

@@ -1,98 +1,153 @@
 #!/usr/bin/env bash
-# Runs the continuous backup, the standby follower and the workers of an earlier release beside today's nodes, which use
-# every newer feature (older-programs/features.sh). The programs must keep running, and both the standby and the
-# restored backup must equal the cluster.
+# Runs programs of the previous release while its nodes are upgraded, the cluster version rises, and the new features
+# are used (older-programs/features.sh): kvctl with a watch, a continuous backup and a standby follower, and a worker for
+# each SDK. The programs must keep working, and both the standby and the restored backup must equal the cluster.
+# usage: tests/scripts/older-programs.sh [NODES]    1 or 3; default: 1
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
+. "$root/tests/scripts/support/sdks.sh"
 . "$root/tests/scripts/older-programs/features.sh"
-release=$previous_release
-has_commit "$release" || { echo "skipped the programs of release $release: this clone lacks that commit"; exit 0; }
+need_sdk_tools older-programs
+has_commit "$previous_release" || { echo "skipped older-programs: this clone lacks release $previous_release"; exit 0; }
 build_product
-build_release "$release"
+build_release "$previous_release"
 claim_cluster
 cd "$directory"
 
-primary=127.0.0.1:$base_port standby=127.0.0.1:$((base_port + 3)) restored=127.0.0.1:$((base_port + 6))
-backup="" follower="" workers="" helper="" retry_seconds=1
-export KVCTL_ENDPOINTS=$primary
+sources=$root/tests/scripts/older-programs
+nodes=${1:-1}
+primary=$(seq -f 127.0.0.1:%g -s , "$base_port" $((base_port + nodes - 1)))
+standby=127.0.0.1:$((base_port + 3)) restored=127.0.0.1:$((base_port + 6))
+export KVCTL_ENDPOINTS=$primary KVSTORE_WalSegmentMebibytes=8 KVSTORE_DataGroups=2
 
-ctl() { "$kvctl" "$@" --timeout 60s; }
-has_exited() { ! kill -0 "$1" 2>/dev/null; }
-stop() { [ -z "$1" ] || has_exited "$1" || { kill "$1"; wait "$1" || true; }; }
+ctl() { "$kvctl" --timeout 60s "$@"; }
+old_ctl() { "$release_kvctl" --timeout 60s "$@"; }
+
+# start NAME COMMAND...: starts a program that must keep running.
+declare -A programs
+start() { "${@:2}" >"$1.log" 2>&1 & programs[$1]=$!; }
+exited() {
+  local name
+  for name in "${!programs[@]}"; do kill -0 "${programs[$name]}" 2>/dev/null || echo "$name"; done
+}
+require_running() { same "$(exited)" "" "the programs that have exited"; }
+stop_programs() { kill "${programs[@]}" 2>/dev/null || true; wait; programs=(); }
+
 clean_up() {
-  local each
-  for each in "$backup" "$follower" "$workers" "$helper"; do stop "$each"; done
-  for each in primary standby restored; do
-    [ ! -d $each ] || "$kvctl" local down --wipe --directory $each >/dev/null
+  local cluster
+  stop_programs
+  for cluster in primary standby restored; do
+    [ ! -d $cluster ] || "$kvctl" local down --wipe --directory $cluster >/dev/null
   done
   rm -rf "$directory"
 }
 trap clean_up EXIT
 diagnose() { tail -n 8 ./*.log; }
 
-start_node() { quietly "$kvctl" local up --nodes 1 --directory "$1" --base-port "${2#*:}"; }
-start_backup() { backup_kvctl=$1; "$1" backup run backups --every 1s --timeout 60s >backup.log 2>&1 & backup=$!; }
-start_follower() { "$1" standby run backups --endpoints "$standby" --timeout 60s >follower.log 2>&1 & follower=$!; }
-upgrade_backup() { stop "$backup"; start_backup "$kvctl"; }
+features_in() { grep -oP 'readonly ClusterFeature \K\w+' "$1/src/Shared/Versions/ClusterFeature.cs" | sort; }
+steps=$(sed -nE 's/^use_(\w+)\(\).*/\1/p' "$sources/features.sh")
+same "$(sort <<<"$steps")" "$(comm -13 <(features_in "$release_root") <(features_in "$root"))" "the steps of features.sh"
 
-start_workers() {
-  mkdir workers
-  cp "$root/tests/scripts/older-programs/Workers.cs" workers
-  cat >workers/workers.csproj <<END
+build_workers() {
+  mkdir dotnet
+  cp "$sources/Workers.cs" dotnet
+  cat >dotnet/workers.csproj <<END
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
     <TargetFramework>net10.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
   </PropertyGroup>
-  <ItemGroup><Reference Include="$(dirname "$release_kvctl")/KvStore.Client.dll" /></ItemGroup>
+  <ItemGroup><Reference Include="$(dirname "$release_kvctl")/*.dll" Exclude="$release_kvctl.dll" /></ItemGroup>
 </Project>
 END
-  quietly dotnet build workers -o workers/out -v q -nologo -p:RunAnalyzers=false -p:NuGetAudit=false {claim}>&-
-  dotnet workers/out/workers.dll "$primary" >workers.log 2>&1 & workers=$!
+  quietly dotnet build dotnet -o dotnet/out -v q -nologo -p:RunAnalyzers=false -p:NuGetAudit=false {claim}>&-
+
+  install_node_tools
+  cp "$sources/worker.mjs" .
+  cp -r "$release_root/clients/typescript/src" typescript
+  echo '{ "type": "module" }' >package.json
+  mapfile -t files < <(find typescript -name '*.ts')
+  quietly compile_unchecked "${files[@]}"
 }
 
-api=http://$primary/v1/keyspaces/default
-http() { quietly curl --silent --show-error --fail-with-body -X "$1" "$api/$2" -d "$3"; }
-is_done() { has_exited "$workers" || curl --silent --fail "$api/keys/done/$1"; }
-await_job() { within 120 is_done "$1"; same "$(ctl get "done/$1")" "1 users" "the result of the job $1"; }
-run_job() { http PUT "queues/mail/jobs/$1" "$1"; await_job "$1"; }
+start_node() { quietly ctl local up --nodes 1 --directory "$1" --base-port "${2#*:}"; }
 
-require_running() {
-  local each
-  for each in backup follower workers; do ! has_exited "${!each}" || fail "the process of the $each has exited"; done
+http() {
+  quietly curl --silent --show-error --fail-with-body --noproxy '*' -X "$1" \
+    "http://127.0.0.1:$base_port/v1/keyspaces/default/$2" -d "$3"
 }
+has_watched() { [ -n "$(exited)" ] || grep -q "done/$1" watch.log; }
+is_watching() { http PUT keys/done/probe 1; has_watched probe; }
+
+# run_jobs STAGE: each worker must complete a job, and the watch must report its result.
+run_jobs() {
+  local worker
+  subject=$1
+  for worker in dotnet python typescript; do http PUT "queues/$worker/jobs/$1" "$1/$worker"; done
+  http PUT "schedulers/dotnet/jobs/$1" "{\"atMs\": 1, \"payload\": \"$1/scheduler\"}"
+
+  for worker in dotnet python typescript scheduler; do within 120 has_watched "$1/$worker"; done
+  require_running
+  same "$(old_ctl scan "done/$1/" | cut -f 2 | paste -s -d ,)" "1 users,1 users,1 users,1 users" "the results of the jobs"
+}
+
+# These writes give the backup leases, expiry, a second keyspace and a per-tenant index.
+write_varied_content() {
+  quietly old_ctl put leased 1 --lease "$(old_ctl lease grant 1h)"
+  quietly old_ctl put expiring 1 --ttl 1s
+  quietly old_ctl keyspace create tenants
+  quietly old_ctl put t/acme/1 '{"email": "ann@example.com"}' --keyspace tenants
+  quietly old_ctl index create t/ email --field /email --per-tenant --unique --keyspace tenants
+  within 120 is_missing expiring
+}
+is_missing() { old_ctl get "$1"; [ $? = 3 ]; }
 
 content_of() {
   local keyspace
-  ctl export --all-keyspaces --endpoints "$1"
-  for keyspace in default stated; do
+  # A copy has lease ids of its own.
+  ctl export --all-keyspaces --endpoints "$1" | sed -E 's/"lease":"\w+"/"lease"/'
+  for keyspace in default tenants; do
     ctl index list --keyspace $keyspace --endpoints "$1" | awk '{ print $1, $2, $3, $4 }'
   done
 }
 
-start_node primary "$primary"
+build_workers
+KVSTORE_SERVER=$release_server quietly old_ctl local up --nodes "$nodes" --directory primary --base-port "$base_port"
 start_node standby "$standby"
-quietly ctl put users/1 '{"email": "ann@example.com"}'
-quietly ctl index create users/ email --field /email --unique
-start_backup "$release_kvctl"
-start_follower "$release_kvctl"
-start_workers
-within 120 grep -q "following the log" follower.log
+quietly old_ctl put users/1 '{"email": "ann@example.com"}'
+quietly old_ctl index create users/ email --field /email --unique
 
-mapfile -t steps < <(grep -o '^use_[A-Za-z]*' "$root/tests/scripts/older-programs/features.sh")
-for step in "${steps[@]}"; do
-  subject="$release: $step"
-  $step
-  require_running
+start watch "$release_kvctl" --timeout 60s watch --prefix done/
+start backup "$release_kvctl" --timeout 60s backup run backups --every 1s
+start follower "$release_kvctl" --timeout 60s standby run backups --endpoints "$standby"
+start dotnet dotnet dotnet/out/workers.dll "$primary"
+start python env PYTHONPATH="$release_root/clients/python/src" python3 "$sources/worker.py" "$primary"
+start typescript node worker.mjs "$primary"
+within 120 grep -q "following the log" follower.log
+within 120 is_watching
+run_jobs before
+
+for node in $(seq "$nodes"); do
+  quietly ctl local restart "$node" --directory primary
+  run_jobs "node-$node"
 done
 
-subject=$release
-run_job last
+quietly ctl cluster upgrade
+upgraded=$(cat "$directory/log")
+for step in $steps; do
+  subject=$step
+  "use_$step"
+  require_running
+done
+write_varied_content
+run_jobs after
+
 quietly ctl standby verify backups --endpoints "$standby" --primary "$primary" --wait 2m
 require_running
 ! grep "gap" backup.log || fail "the backup has a gap"
+stop_programs
 
 # The standby has followed the backup up to the last job, so the backup has every write.
 start_node restored "$restored"
@@ -102,4 +157,4 @@ for copy in "$standby" "$restored"; do
   content_of "$copy" >copy.content
   quietly diff primary.content copy.content
 done
-echo "= $release: the backup, the standby and the workers"
+echo "= the programs of $previous_release at $upgraded"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compiles all C# snippets of the manual, unchanged, into one program. The program runs the snippets against
 # 127.0.0.1:7101. Of the snippets that never terminate, it runs only the guide's watches and workers.
-# usage: build-snippets.sh DIRECTORY    The solution must have been built.
+# usage: build-snippets.sh DIRECTORY [MANUAL]    The solution must have been built. MANUAL replaces the checkout's pages.
 # A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
 . "$(dirname "$0")/../../../tools/lib.sh"
@@ -92,7 +92,7 @@ internal static class Context
     }
 }
 END
-cd "$root"
+cd "${2:-$root}"
 count=0 calls="" as_user="" workers="" directive='^using [A-Z][A-Za-z.]*;$'
 for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
   # integrations.sh compiles and runs these.

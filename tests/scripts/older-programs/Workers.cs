@@ -1,5 +1,5 @@
-// A queue worker and a scheduler worker, which older-programs.sh compiles against the SDK of an earlier release. Each
-// job writes the key "done/PAYLOAD". Any failed call ends the process.
+// A queue worker and a scheduler worker, which older-programs.sh compiles against the SDK of the previous release.
+// Each job writes the key "done/PAYLOAD". Any failed call ends the process.
 using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
@@ -10,7 +10,7 @@ await await Task.WhenAny(WorkOnQueueAsync(), WorkOnScheduleAsync());
 
 async Task WorkOnQueueAsync()
 {
-    var queue = new KvWorkQueue(client, "mail");
+    var queue = new KvWorkQueue(client, "dotnet");
     while (true)
     {
         await using var job = await queue.TakeAsync();
@@ -20,7 +20,7 @@ async Task WorkOnQueueAsync()
 
 async Task WorkOnScheduleAsync()
 {
-    var scheduler = new KvScheduler(client, "mail");
+    var scheduler = new KvScheduler(client, "dotnet");
     while (true)
     {
         await using var run = await scheduler.TakeAsync();
