@@ -2,12 +2,13 @@
 # Runs the script "open" of earlier releases, which opens that release's data and compares all of it (tests/releases).
 # usage: tests/scripts/releases.sh [VERSION...]    default: all releases
 set -euo pipefail
+# The scripts "open" start the programs in artifacts/.
+unset KV_PROGRAMS
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/building.sh"
 command -v xz >/dev/null || { echo "skipped the data of earlier releases: xz is not installed"; exit 0; }
-# The scripts start the programs in artifacts/.
-KV_PROGRAMS="" build_product
+build_product
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
 
@@ -19,7 +20,8 @@ build_readers() (
   [ ! -f "$built" ] || exit 0
 
   build_solution 9>&-
-  quietly locking_checkout dotnet build "$root/tests/releases/sdk" -c "$configuration" -v q -nologo --no-dependencies 9>&-
+  quietly locking_checkout dotnet build "$root/tests/releases/sdk" -c "$configuration" -v q -nologo \
+    -p:BuildProjectReferences=false 9>&-
   touch "$built"
 )
 
