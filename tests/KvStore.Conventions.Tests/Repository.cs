@@ -5,8 +5,7 @@ namespace KvStore.Conventions.Tests;
 /// <summary>The checkout that the tests were built from.</summary>
 internal static class Repository
 {
-    // The checks skip this folder, because it holds programs that were written for earlier releases and must not
-    // change.
+    // The checks skip this folder, because its readers of stored data were written with earlier releases.
     private const string EarlierReleases = "/tests/releases/";
 
     private static readonly string[] Elsewhere = [EarlierReleases, "/bin/", "/obj/", "/artifacts/", "/.git/",
