@@ -46,7 +46,7 @@ internal sealed class PortBlock : IDisposable
 
     /// <summary>The clusters in tests/releases have fixed ports, which they do not claim.</summary>
     private static bool HasPortsOfStoredClusters(int first) =>
-        first is (>= 23_008 and <= 23_200) or (>= 26_016 and <= 26_208);
+        first is (>= 23_008 and <= 23_200) or (>= 26_016 and <= 26_208) or (>= 26_464 and <= 26_656);
 
     private static bool IsFree(int port)
     {
