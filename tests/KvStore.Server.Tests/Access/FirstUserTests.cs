@@ -84,6 +84,7 @@ public sealed class FirstUserTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_is_cut_off_ends_sessions_shows_its_status_and_is_recovered_by_its_owner()
     {
         await _cluster.InitializeAsync();

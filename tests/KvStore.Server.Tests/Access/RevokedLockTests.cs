@@ -38,6 +38,7 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
     [InlineData("membership")]
     [InlineData("role")]
     [InlineData("user")]
+    [Trait("Category", "Long")]
     public async Task No_node_renews_the_lease_of_a_holder_leader_or_waiter_after_the_removal_of_its(string removed)
     {
         var (user, role) = (removed, $"{removed}-locks");

@@ -20,6 +20,7 @@ public sealed class TenantIsolationTests(UserCluster cluster) : IClassFixture<Us
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public async Task A_user_gets_all_its_own_records_and_the_same_answers_whatever_others_store(int seed)
     {
         var scene = new GeneratedTenants(seed);

@@ -20,6 +20,7 @@ public sealed class TopTests
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
+    [Trait("Category", "Long")]
     public async Task Every_kind_of_call_counts_for_its_keys(KvTransport transport)
     {
         await using var nodes = await SomeNodes.StartAsync(1, replicas: 1);
@@ -61,6 +62,7 @@ public sealed class TopTests
     }
 
     [LinuxFact("a second loopback address")]
+    [Trait("Category", "Long")]
     public async Task A_forwarded_call_counts_once_for_its_client_and_a_stopped_node_is_reported()
     {
         await using var nodes = await SomeNodes.StartAsync(3, replicas: 1);
@@ -84,6 +86,7 @@ public sealed class TopTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Waits_for_named_locks_and_turns_count_as_lock_waits()
     {
         await using var nodes = await SomeNodes.StartAsync(1, replicas: 1);

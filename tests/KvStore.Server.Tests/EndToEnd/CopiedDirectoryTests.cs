@@ -23,6 +23,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_copy_with_another_token_starts_only_as_a_separate_cluster()
     {
         foreach (var node in _nodes) await node.CrashAsync();
@@ -77,6 +78,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     /// runs the two sides one after the other, which neither side can distinguish from a network partition.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_partition_between_a_node_and_its_clone_loses_no_acknowledged_write()
     {
         var (node, clone) = (_nodes[2], _copies[2]);
@@ -114,6 +116,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_diverged_copy_with_the_original_token_is_refused_and_stops_no_replica()
     {
         foreach (var node in _nodes) await node.CrashAsync();
@@ -143,6 +146,7 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_rolled_back_node_does_not_vote_and_is_rebuilt()
     {
         var node = _nodes[2];

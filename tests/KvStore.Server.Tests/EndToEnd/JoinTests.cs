@@ -48,6 +48,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_empty_directory_waits_for_the_place_of_a_lost_node()
     {
         await using var second = await SingleNode.StartAsync(Joining(_second.Options));
@@ -78,6 +79,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_may_replace_itself_is_refused_while_the_old_node_runs()
     {
         await using var second = await SingleNode.StartAsync(Joining(_second.Options));
@@ -87,6 +89,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_was_added_beforehand_joins_under_its_id()
     {
         await using var client = await _first.ConnectAsync();

@@ -101,6 +101,7 @@ public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Rewriting_a_key_with_the_lease_overload_does_not_fill_the_lease_table()
     {
         var small = new SingleNode();

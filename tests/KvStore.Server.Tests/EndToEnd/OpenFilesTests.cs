@@ -12,6 +12,7 @@ public sealed class OpenFilesTests
     private const string Cause = "node 1 has reached its limit of 226 connections";
 
     [LinuxFact("its limit on open files")]
+    [Trait("Category", "Long")]
     public async Task A_node_in_the_portable_mode_respects_the_limit()
     {
         var home = Directory.CreateTempSubdirectory("kvstore-files-").FullName;
@@ -31,6 +32,7 @@ public sealed class OpenFilesTests
     }
 
     [LinuxFact("its limit on open files")]
+    [Trait("Category", "Long")]
     public async Task Connections_never_take_the_files_that_the_log_needs()
     {
         var home = Directory.CreateTempSubdirectory("kvstore-files-").FullName;

@@ -9,6 +9,7 @@ namespace KvStore.Server.Tests.EndToEnd;
 public sealed class RemoteLeaderTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_without_a_replica_sends_later_calls_straight_to_the_leader()
     {
         Dictionary<ulong, Uri> metrics = [];

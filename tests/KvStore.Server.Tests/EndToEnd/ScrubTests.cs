@@ -23,6 +23,7 @@ public sealed class ScrubTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Three_stopped_nodes_with_different_corrupt_records_start_and_repair_each_other()
     {
         string[] keys = ["a1", "a2", "a3"];

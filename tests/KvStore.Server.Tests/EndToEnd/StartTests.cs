@@ -55,6 +55,7 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_tilde_is_the_home_directory_unless_a_folder_of_that_name_holds_a_nodes_data()
     {
         var environment = new Dictionary<string, string> { ["HOME"] = $"{_home}/user" };

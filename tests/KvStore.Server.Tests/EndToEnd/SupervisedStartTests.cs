@@ -38,6 +38,7 @@ public sealed class SupervisedStartTests : IAsyncLifetime
     }
 
     [LinuxFact("systemd")]
+    [Trait("Category", "Long")]
     public async Task Systemd_is_notified_once_the_node_serves()
     {
         var name = $"kvstore-test-{Guid.NewGuid():N}";
@@ -59,6 +60,7 @@ public sealed class SupervisedStartTests : IAsyncLifetime
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task The_files_that_the_Finder_of_macOS_leaves_do_not_prevent_a_start(bool isEncrypted)
     {
         var options = _node.Options with

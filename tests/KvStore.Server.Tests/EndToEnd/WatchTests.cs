@@ -124,6 +124,7 @@ public sealed class WatchTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_client_that_does_not_read_slows_nobody_and_misses_nothing()
     {
         const int Writes = 600;

@@ -90,6 +90,7 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Members_agree_on_the_hash_move_the_leader_and_report_each_others_full_disks()
     {
         var disks = new[] { new FillableDisk(), new FillableDisk(), new FillableDisk() };

@@ -49,6 +49,7 @@ public sealed class EtcdOperatorTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public async Task The_keys_outlive_a_removed_member_that_had_their_only_replica(bool asksItself)
     {
         await using var cluster = await SomeNodes.StartAsync(count: 3, replicas: 1);

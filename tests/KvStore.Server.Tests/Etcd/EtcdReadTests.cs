@@ -44,6 +44,7 @@ public sealed class EtcdReadTests
 
     /// <summary>The list has two pages, of which the first is packed. One node relays it.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_packed_list_is_complete_in_gRPC_and_JSON_on_every_node()
     {
         await using var cluster = await SomeNodes.StartAsync(count: 2, replicas: 1);

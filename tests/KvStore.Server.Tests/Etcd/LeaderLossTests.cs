@@ -12,6 +12,7 @@ public sealed class LeaderLossTests
     private static readonly Metadata HasLeader = new() { { "hasleader", "true" } };
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Calls_that_require_a_leader_end_with_the_quorum_even_if_they_are_idle()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 2);
@@ -44,6 +45,7 @@ public sealed class LeaderLossTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Calls_that_require_a_leader_survive_its_transfer()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 2, options =>

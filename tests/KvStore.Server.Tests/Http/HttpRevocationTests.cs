@@ -9,6 +9,7 @@ public sealed class HttpRevocationTests(HttpCluster cluster) : IClassFixture<Htt
     [InlineData("changed", 401, "TOKEN_EXPIRED")]
     [InlineData("deleted", 401, "TOKEN_EXPIRED")]
     [InlineData("revoked", 403, "PERMISSION_DENIED")]
+    [Trait("Category", "Long")]
     public async Task Watches_and_waits_fail_when_their_user_is(string user, int status, string code)
     {
         var users = cluster.Sdk.Users;

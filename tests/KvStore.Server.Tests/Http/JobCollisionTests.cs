@@ -20,6 +20,7 @@ public sealed class JobCollisionTests(HttpCluster cluster) : IClassFixture<HttpC
     private KvWorkQueue Queue => new(_client, "q", new() { MaxAttempts = 1 });
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task No_enqueue_replaces_a_job_or_fails_when_the_counter_is_behind(bool isSplit)
     {
         await OpenAsync($"behind{isSplit}".ToLowerInvariant(), isSplit ? "queue/q/s" : null);

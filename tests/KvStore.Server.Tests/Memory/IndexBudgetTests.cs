@@ -20,6 +20,7 @@ public sealed class IndexBudgetTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_node_compacts_early_pages_its_keys_and_serves_them_after_a_restart()
     {
         await using (var client = await _node.ConnectAsync())

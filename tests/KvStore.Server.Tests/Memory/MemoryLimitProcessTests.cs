@@ -50,6 +50,7 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     /// fails this test, however fast it would store them.
     /// </summary>
     [LinuxFact("the memory figures in /proc")]
+    [Trait("Category", "Long")]
     public async Task A_burst_of_puts_below_64_KiB_stays_within_the_limit()
     {
         var value = ByteString.CopyFrom(new byte[60_000]);
@@ -92,6 +93,7 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     }
 
     [LinuxFact("the memory figures in /proc")]
+    [Trait("Category", "Long")]
     public async Task A_node_takes_the_etcd_keyspaces_that_fit_and_restarts_with_them()
     {
         const int Fitting = 9;
@@ -116,6 +118,7 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
     }
 
     [LinuxFact("the memory figures in /proc")]
+    [Trait("Category", "Long")]
     public async Task Watchers_that_do_not_read_and_growing_keys_never_exceed_the_limit()
     {
         await StallWatchersAsync();

@@ -25,6 +25,7 @@ public sealed class PagedDeletionTests : IAsyncLifetime
     public Task DisposeAsync() => _home.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_interval_that_does_not_fit_is_refused_as_a_transaction_but_deleted_in_pieces()
     {
         await using var client = await _home.ConnectAsync();

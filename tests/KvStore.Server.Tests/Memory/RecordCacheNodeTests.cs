@@ -16,6 +16,7 @@ public sealed class RecordCacheNodeTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Theory, InlineData(-1, true), InlineData(0, false)]
+    [Trait("Category", "Long")]
     public async Task The_status_and_the_metrics_show_the_cache(int mebibytes, bool isOn)
     {
         _node.Options = _node.Options with { RecordMemoryMebibytes = 16, RecordCacheMebibytes = mebibytes };

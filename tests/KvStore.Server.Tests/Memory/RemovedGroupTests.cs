@@ -6,6 +6,7 @@ namespace KvStore.Server.Tests.Memory;
 public sealed class RemovedGroupTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Leases_and_locks_that_were_used_in_a_removed_group_keep_working()
     {
         await using var nodes = await SomeNodes.StartAsync(3, 3);

@@ -79,6 +79,7 @@ public sealed class SmallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Lists_wait_for_memory_and_one_that_can_never_fit_says_so()
     {
         for (var i = 0; i < 15; i++) await Etcd.PutAsync($"large/{i}", new string('x', 1 << 20));

@@ -21,6 +21,7 @@ public sealed class UsableCoresTests : IAsyncLifetime
         Assert.Equal(usable, UsableCores.Of(processors, mebibytes << 20));
 
     [Theory, MemberData(nameof(ProcessorCounts))]
+    [Trait("Category", "Long")]
     public async Task The_smallest_node_takes_writes_beside_many_lists_with_any_number_of_CPUs(int processors)
     {
         // The smallest limit is 256 MiB. This server runs on the .NET runtime, and needs more than the native program.

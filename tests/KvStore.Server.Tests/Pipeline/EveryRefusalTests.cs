@@ -36,6 +36,7 @@ public sealed class EveryRefusalTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_refusal_is_decoded_as_it_was_stored_and_fits_every_API()
     {
         foreach (var refusal in

@@ -15,6 +15,7 @@ namespace KvStore.Server.Tests.Pipeline;
 public sealed class FrozenLeaderTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Requests_through_a_healthy_node_follow_the_new_leader_if_that_is_safe()
     {
         // The long election timeout lets the requests arrive while the follower still trusts its leader.

@@ -21,6 +21,7 @@ public sealed class LargeErrorTests
         Digest = new('d', 64), Longest = new('a', IndexedBytesMax), LongestInJson = new('\u0001', IndexedBytesMax);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_largest_errors_arrive_through_the_leader_and_through_its_followers()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3);

@@ -20,6 +20,7 @@ public sealed class WriteProposalsTests
     /// the strictest, because no other caller's write can trigger the proposal of a write that was overlooked.
     /// </summary>
     [Theory, InlineData(1), InlineData(4), InlineData(9)]
+    [Trait("Category", "Long")]
     public void Every_write_is_proposed_once_whoever_adds_it_when(int callers)
     {
         const int WritesPerCaller = 20_000;

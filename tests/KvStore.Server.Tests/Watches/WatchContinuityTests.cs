@@ -20,6 +20,7 @@ public sealed class WatchContinuityTests : IDisposable
     public void Dispose() => _http.Dispose();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Watches_continue_through_a_follower_whose_disk_hangs()
     {
         StalledDisk[] disks = [new(), new(), new()];

@@ -23,6 +23,7 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task One_endpoint_serves_everything_including_groups_without_a_replica_there()
     {
         // For this client, every advertised address leads to a port where nothing listens.

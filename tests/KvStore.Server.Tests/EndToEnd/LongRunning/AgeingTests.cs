@@ -30,6 +30,7 @@ public sealed class AgeingTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task Writes_watches_locks_and_retention_holds_outlive_every_timer(bool isBusy)
     {
         // A client session expires after ten minutes without a write. A busy client writes every 9 minutes and keeps

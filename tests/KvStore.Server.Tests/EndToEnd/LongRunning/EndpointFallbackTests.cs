@@ -12,6 +12,7 @@ public sealed class EndpointFallbackTests(UserCluster cluster) : IClassFixture<U
     [Theory]
     [InlineData(null)]
     [InlineData(UserCluster.Password)]
+    [Trait("Category", "Long")]
     public async Task Everything_works_when_the_advertised_addresses_refuse_connections(string? password)
     {
         if (password is not null) await cluster.Root.Users.SetPasswordAsync("root", password);
@@ -27,6 +28,7 @@ public sealed class EndpointFallbackTests(UserCluster cluster) : IClassFixture<U
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Everything_works_when_the_advertised_addresses_accept_connections_and_stay_silent()
     {
         using var silent = SilentListener();

@@ -10,6 +10,7 @@ public sealed class RateLimiterTests(SingleNode node)
     private static readonly TimeSpan LongWindow = TimeSpan.FromHours(1);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Two_clients_are_granted_no_more_than_the_permits_of_a_window_also_over_a_restart()
     {
         await using var one = await node.ConnectAsync();

@@ -206,6 +206,7 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_hosted_worker_outlasts_an_outage()
     {
         using var log = new FakeLoggerFactory();

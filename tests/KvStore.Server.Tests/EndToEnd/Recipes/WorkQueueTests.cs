@@ -106,6 +106,7 @@ public sealed class WorkQueueTests(SingleNode node)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Effects_happen_once_while_workers_die_and_lose_their_leases_and_the_node_restarts()
     {
         const int jobs = 24;

@@ -19,6 +19,7 @@ public sealed class OpenClusterAuthTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Trait("Category", "Long")]
     public async Task Permissions_hold_with_and_without_a_replica_and_native_calls_are_refused(int node)
     {
         await using var nodes = await SomeNodes.StartAsync(2, replicas: 1, Allow);

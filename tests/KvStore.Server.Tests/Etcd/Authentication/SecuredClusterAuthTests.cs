@@ -37,6 +37,7 @@ public sealed class SecuredClusterAuthTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Permissions_hold_on_both_nodes_and_end_with_the_keyspace()
     {
         for (var node = 0; node < 2; node++)

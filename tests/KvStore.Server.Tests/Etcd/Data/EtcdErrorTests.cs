@@ -132,6 +132,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Request_timed_out()
     {
         var (home, disk) = (new SingleNode(), new StalledDisk());
@@ -191,6 +192,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_cluster_version_that_is_too_low_names_the_command_that_upgrades_it()
     {
         var old = new EtcdNode();
