@@ -45,10 +45,10 @@ if [ -n "$has_sdk_examples" ]; then
 fi
 
 # An example of the help can depend on the earlier ones, so all of them run.
-[ -z "$(changed help)" ] || quietly "$scripts/examples.sh" "$manual/$(changed help)"
+[ -z "$(changed help)" ] || quietly bash "$scripts/examples.sh" "$manual/$(changed help)"
 
 unset KVSTORE_WalSegmentMebibytes PYTHONPATH
 while read -ra pages <&3; do
   mapfile -t paths < <(cd "$manual" && realpath --relative-to "$root" "${pages[@]}")
-  quietly "$scripts/manual.sh" "${paths[@]}"
+  quietly bash "$scripts/manual.sh" "${paths[@]}"
 done 3< <(changed sh)

@@ -135,7 +135,7 @@ for node in $(seq "$nodes"); do
 done
 
 quietly ctl cluster upgrade
-upgraded=$(cat "$directory/log")
+upgraded=$(tail -n 1 "$directory/log")
 for step in $steps; do
   subject=$step
   "use_$step"
