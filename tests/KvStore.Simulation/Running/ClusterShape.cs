@@ -1,6 +1,5 @@
 using KvStore.Node;
 using KvStore.Simulation.World;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Running;
 
@@ -45,9 +44,9 @@ internal sealed record ClusterShape
             Configure(options) with { HistoryKept = TimeSpan.FromSeconds(3), CheckpointLogBytes = 2 << 10 },
     };
 
-    public ClusterShape AtPreviousVersion() => this with
+    public ClusterShape AtVersion(uint version) => this with
     {
-        Configure = options => Configure(options) with { FirstClusterVersionMax = ClusterVersions.Newest - 1 },
+        Configure = options => Configure(options) with { FirstClusterVersionMax = version },
     };
 
     public static ClusterShape Of(ulong seed, bool hasSpareNodes)

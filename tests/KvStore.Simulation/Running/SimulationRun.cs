@@ -42,7 +42,7 @@ internal sealed class SimulationRun : IDisposable
         var reclaims = WorkloadList.Reclaims(options.Workload);
         var compresses = WorkloadList.Compresses(options.Workload);
         if (reclaims || compresses) Shape = Shape.ForReclamation();
-        if (options.Upgrades) Shape = Shape.AtPreviousVersion();
+        if (options.Upgrades) Shape = Shape.AtVersion(options.OldVersion ?? ClusterVersions.Newest - 1);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace, options.Encrypts)
         {
             Configure = options.OnOneMachine

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using KvStore.Simulation.Planting;
+using KvStore.StateMachine.Placement;
 using KvStore.Tools;
 
 namespace KvStore.Metamorphic.WholeStack.Transactions;
@@ -12,6 +13,9 @@ internal static class TransactionsCommand
     /// <summary>Some combinations are rare, so the requested seeds may lack them.</summary>
     private const int FurtherSeedsMax = 150;
 
+    /// <summary>This cluster version locks the queries of a transaction, whereas later ones preview them.</summary>
+    private const uint OldVersionMin = 8;
+
     private static readonly SeedsCommand Command = new("transactions",
         "Runs generated transactions on simulated clusters, and checks them for strict serializability.",
         first: 0, runs: 42);
@@ -21,25 +25,31 @@ internal static class TransactionsCommand
     private static readonly Option<TransactionFaults?> FaultsOption = Command.Line.Choice<TransactionFaults?>(
         "--faults", null, [.. Enum.GetValues<TransactionFaults>()], "Skips the seeds with other faults");
 
+    private static readonly Option<uint?> OldVersionOption = Command.Line.OptionalNumber<uint>(
+        "--old-version", OldVersionMin, ClusterVersions.Newest - 1,
+        "Skips the seeds that start at the newest cluster version, and starts the others at this one");
+
     private static readonly Option<bool>
         CoverageOption = Command.Line.Flag("--coverage",
             "Adds seeds until every kind of read has committed and conflicted on every commit path, or fails"),
         OneGroupOption = Command.Line.Flag("--one-group", "Skips the seeds that spread the data over several groups"),
         AcrossGroupsOption = Command.Line.Flag("--across-groups", "Skips the seeds that keep the data in one group"),
-        PreviousOption = Command.Line.Flag("--previous", "Skips the seeds that start at the newest cluster version"),
-        NewestOption = Command.Line.Flag("--newest", "Skips the seeds that start at the previous cluster version"),
         RacesOption = Command.Line.Flag("--races", "Skips the seeds whose callers do more than race for seats"),
         TraceOption = Command.Line.Flag("--trace", "Prints every fault, log message and call");
 
     public static Task<int> RunAsync(string[] words) => Command.RunAsync(words, RunSeedsAsync);
 
     /// <exception cref="UsageException">The options are invalid.</exception>
-    public static SeedRunner RunnerOf(string[] words) =>
-        new(seed => new TransactionsRun(seed, coverage: new()).RunAsync())
+    public static SeedRunner RunnerOf(string[] words)
+    {
+        var parsed = Command.Line.ParseOrThrow(words);
+        var oldVersion = parsed.GetValue(OldVersionOption);
+        return new SeedRunner(seed => new TransactionsRun(seed, coverage: new(), trace: null, oldVersion).RunAsync())
         {
             FirstSeed = 0,
-            Selects = SelectionOf(Command.Line.ParseOrThrow(words)),
+            Selects = SelectionOf(parsed),
         };
+    }
 
     /// <summary>Returns whether the options select a seed.</summary>
     private static Func<ulong, bool> SelectionOf(ParseResult parsed)
@@ -50,7 +60,7 @@ internal static class TransactionsCommand
         bool Selects(ulong seed) => new TransactionsSetup(seed) is var setup
             && (parsed.GetValue(FaultsOption) is not { } faults || setup.Faults == faults)
             && !parsed.GetValue(setup.Groups == 1 ? AcrossGroupsOption : OneGroupOption)
-            && !parsed.GetValue(setup.StartsAtOldVersion ? NewestOption : PreviousOption)
+            && (setup.StartsAtOldVersion || parsed.GetValue(OldVersionOption) is null)
             && (setup.OnlyRaces || !parsed.GetValue(RacesOption));
     }
 
@@ -58,8 +68,10 @@ internal static class TransactionsCommand
     {
         var coverage = new CommitCoverage();
         var plant = Plant.Activate(parsed);
+        var oldVersion = parsed.GetValue(OldVersionOption);
+        var repeated = oldVersion is null ? plant : $"{plant} --old-version {oldVersion}";
         var hasPassed = await SeedsCommand.RunSeedsAsync(
-            Seeds().Where(SelectionOf(parsed)), seed => $"{Name} --seed {seed} --trace{plant}", RunSeedAsync,
+            Seeds().Where(SelectionOf(parsed)), seed => $"{Name} --seed {seed} --trace{repeated}", RunSeedAsync,
             Summarize);
 
         if (!LacksCoverage()) return hasPassed;
@@ -77,7 +89,7 @@ internal static class TransactionsCommand
 
         async Task<string?> RunSeedAsync(ulong seed)
         {
-            var run = new TransactionsRun(seed, coverage, parsed.GetValue(TraceOption) ? Console.Out : null);
+            var run = new TransactionsRun(seed, coverage, parsed.GetValue(TraceOption) ? Console.Out : null, oldVersion);
             var violation = await run.RunAsync();
             Console.WriteLine($"seed {seed}: {run}");
             return violation;

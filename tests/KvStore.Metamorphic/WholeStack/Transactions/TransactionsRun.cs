@@ -23,12 +23,15 @@ internal sealed class TransactionsRun
     private readonly bool _startsAtOldVersion, _onlyRaces;
     private bool _isOver;
 
-    public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null)
+    public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null, uint? oldVersion = null)
     {
         var setup = new TransactionsSetup(seed);
         (_faults, _startsAtOldVersion, _onlyRaces) = (setup.Faults, setup.StartsAtOldVersion, setup.OnlyRaces);
 
-        _world = new StackWorld(seed, new SimulationOptions { Trace = trace, Upgrades = _startsAtOldVersion });
+        _world = new StackWorld(seed, new SimulationOptions
+        {
+            Trace = trace, Upgrades = _startsAtOldVersion, OldVersion = oldVersion,
+        });
         _groups = Math.Min(setup.Groups, _world.Primary.Core.Shape.DataGroups);
         _random = new Random(_world.Random.Next(int.MaxValue));
         _scene = _onlyRaces ? GeneratorScene.OfRaces(_random) : new GeneratorScene(_random);
@@ -38,7 +41,7 @@ internal sealed class TransactionsRun
     }
 
     public override string ToString() => $"{_groups} groups, faults {_faults}, "
-        + $"{(_startsAtOldVersion ? "previous" : "newest")} version, {_history.Calls.Count()} calls, "
+        + $"{(_startsAtOldVersion ? "old" : "newest")} version, {_history.Calls.Count()} calls, "
         + $"{_history.Calls.Count(call => call.IsUnknown)} unknown, {_world.Now.TotalSeconds:F1} s, "
         + $"trace {_world.TraceHash:x16}";
 
