@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Makes the runs of the simulator and the metamorphic test that gate.txt lists.
 # usage: tests/scripts/simulation.sh                 the fixed seeds of CI
-#        tests/scripts/simulation.sh search          twice as many new seeds, the large cluster, and the coverage counts
+#        tests/scripts/simulation.sh search          three times as many new seeds, the large cluster, and coverage counts
 #        tests/scripts/simulation.sh long [FACTOR]   the same with 48 times as many seeds, or FACTOR times
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . tools/lib.sh
 case ${1:-} in
   "") factor=1 offset=0 ;;
-  search) factor=2 offset=$(search_seed) ;;
+  search) factor=3 offset=$(search_seed) ;;
   long) factor=${2:-48} offset=$(search_seed) ;;
   *) echo "usage: tests/scripts/simulation.sh [search | long [FACTOR]]" >&2; exit 64 ;;
 esac
