@@ -89,7 +89,8 @@ internal static class TransactionsCommand
 
         async Task<string?> RunSeedAsync(ulong seed)
         {
-            var run = new TransactionsRun(seed, coverage, parsed.GetValue(TraceOption) ? Console.Out : null, oldVersion);
+            var trace = parsed.GetValue(TraceOption) ? Console.Out : null;
+            var run = new TransactionsRun(seed, coverage, trace, oldVersion);
             var violation = await run.RunAsync();
             Console.WriteLine($"seed {seed}: {run}");
             return violation;
