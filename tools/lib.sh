@@ -263,7 +263,7 @@ build_kvtest() {
 build_for_tests() {
   dotnet build "$1" -c $configuration -v q -nologo -p:RunAnalyzers="$2" || return
   # The solution includes these programs. Marking them as current keeps concurrent scripts from building them again.
-  touch -c "$jepsen_dll" "$simulation_dll" "$metamorphic_dll"
+  [ "$1" != KvStore.sln ] || touch -c "$jepsen_dll" "$simulation_dll" "$metamorphic_dll"
 }
 
 build_previous_release() { ! has_commit "$previous_release" || build_release "$previous_release"; }

@@ -36,3 +36,19 @@ jobs:
         with:
           global-json-file: global.json
       - run: tools/soak ${{ matrix.kind }}
+
+  etcd:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v6
+        with:
+          global-json-file: global.json
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      # Root installs the programs that the proofs run.
+      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT env "PATH=$PATH" tools/dev/etcd-compatibility

@@ -70,7 +70,8 @@ elsewhere() {
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # KvStore.Grpc.Tests make the same calls.
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;;
     "kvctl check"*|"tools/kvctl check"*) ;;                    # local-check.sh and check.sh test these.
-    *"--plant"*) ;;                                            # planted-bugs.sh and faults-planted run these.
+    tools/simulate) ;;                                         # The text only names the tool.
+    *--plant*|*"simulate plants"*) ;;                          # planted-bugs.sh and faults-planted run these.
     "tools/jepsen suite"*) ;;                                  # The parts faults-* run this.
     *) return 1 ;;
   esac

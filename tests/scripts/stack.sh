@@ -70,8 +70,8 @@ case $* in
     # Some combinations are so rare that new seeds could miss them.
     simulate transactions --from 0 --runs 1 --coverage
     simulate transactions --from "$seed" --runs 6
-    # Cluster version 9 changed how transactions with index queries commit.
-    simulate transactions --old-version 8 --from "$seed" --runs 3
+    # Cluster version 9 changed how transactions with index queries commit. Three of any seven seeds start below it.
+    simulate transactions --old-version 8 --from "$seed" --runs 7
     ;;
   "search change-feed") simulate change-feed --from "$seed" --runs 4 ;;
   # Consecutive seeds take turns at the kinds of NamedFaults, and the default number of seeds covers each kind.

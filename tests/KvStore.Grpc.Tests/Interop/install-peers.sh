@@ -5,7 +5,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 
-packages=(python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc nftables iproute2 curl xz-utils zstd)
+packages=(python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc nftables iproute2 procps curl xz-utils zstd)
 command -v clang >/dev/null || command -v gcc >/dev/null || packages+=(gcc libc6-dev zlib1g-dev)
 command -v systemd-analyze >/dev/null || packages+=(systemd)
 command -v node >/dev/null && command -v npm >/dev/null || packages+=(nodejs npm)
