@@ -27,7 +27,7 @@ internal static class BackupFormat
     public const int Newest = TenantIndexes;
 
     /// <summary>The newest cluster version whose features this release saves. Each retention hold states it.</summary>
-    public const uint ReadableClusterVersion = 9;
+    public const uint ReadableClusterVersion = 10;
 
     public const string LinesExtension = ".jsonl.zst";
     public const string LeasesFile = "leases" + LinesExtension;
