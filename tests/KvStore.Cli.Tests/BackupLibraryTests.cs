@@ -89,6 +89,7 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_full_backup_fails_if_its_files_disappear_while_it_runs()
     {
         await using var client = await node.ConnectAsync();

@@ -25,6 +25,7 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_restore_recreates_etcd_keyspaces_and_keeps_apart_their_leases_of_one_id()
     {
         (string Name, int Hours)[] keyspaces = [("etcd", 2), ("blue", 4)];
@@ -55,6 +56,7 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task A_restore_keeps_the_users_of_an_etcd_keyspace(bool isContinuous)
     {
         var guarded = new SingleNode();

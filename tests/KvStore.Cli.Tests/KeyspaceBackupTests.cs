@@ -92,6 +92,7 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task One_log_follows_creations_and_drops_and_restores_each_keyspace_of_a_name()
     {
         using var store = new KvBackupStore(_home);

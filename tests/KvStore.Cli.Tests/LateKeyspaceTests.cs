@@ -17,6 +17,7 @@ public sealed class LateKeyspaceTests : IDisposable
     public void Dispose() => Directory.Delete(_location, recursive: true);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_standby_applies_the_first_writes_of_such_a_keyspace_and_its_drop()
     {
         await using var sites = await TwoSites.StartAsync();

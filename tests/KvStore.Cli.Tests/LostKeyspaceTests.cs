@@ -82,6 +82,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task A_lost_keyspace_is_reported_abandoned_and_restored(bool isReplacedFirst)
     {
         await RunAsync($"backup create {_backups}");

@@ -18,6 +18,7 @@ public sealed class MovingHistoryTests : IAsyncLifetime
     [Theory]
     [InlineData(KvMergeMode.OnlyWithoutHistory)]
     [InlineData(KvMergeMode.DiscardHistory)]
+    [Trait("Category", "Long")]
     public async Task A_watch_that_has_every_event_survives_a_split_a_move_and_a_merge(KvMergeMode mode)
     {
         using var limit = new CancellationTokenSource(Patiently.Limit);

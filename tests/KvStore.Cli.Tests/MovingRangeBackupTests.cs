@@ -15,6 +15,7 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task One_log_restores_the_state_after_each_split_move_and_merge()
     {
         using var store = new KvBackupStore(_home);

@@ -24,6 +24,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Cluster_recover_and_node_replace_can_be_repeated()
     {
         await StartBothAsync();

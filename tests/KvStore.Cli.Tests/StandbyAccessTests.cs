@@ -58,6 +58,7 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Each_site_keeps_its_issuers_and_the_rules_are_copied()
     {
         var rule = new KvIssuerRule { Role = "admin", Claims = new Dictionary<string, string> { ["sub"] = "app" } };
@@ -162,6 +163,7 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_steps_of_the_follower_log_no_checkpoints()
     {
         await FollowAsync();

@@ -131,6 +131,7 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_migration_into_the_primary_reloads_only_its_keyspace()
     {
         var (source, copy) = (_primary.Client, _standby.Client);

@@ -51,6 +51,7 @@ public sealed class SuccessionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_client_that_starts_while_the_primary_is_down_leaves_the_standby()
     {
         await using var sites = await TwoSites.StartAsync();

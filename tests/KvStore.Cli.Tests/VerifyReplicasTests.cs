@@ -14,6 +14,7 @@ public sealed class VerifyReplicasTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Theory, InlineData("wal/00000001.wal"), InlineData("wal/votes"), InlineData("groups/1/store-1/MANIFEST")]
+    [Trait("Category", "Long")]
     public async Task A_corrupt_file_is_reported_and_repaired_so_that_the_node_starts_again(string file)
     {
         Assert.Equal(0, (await RunAsync("put", "a", "1")).ExitCode);

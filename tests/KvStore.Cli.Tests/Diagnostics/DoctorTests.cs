@@ -62,6 +62,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_slow_disk_is_named_and_then_one_that_hangs()
     {
         await StartAsync(3);

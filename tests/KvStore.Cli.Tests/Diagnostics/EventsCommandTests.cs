@@ -11,6 +11,7 @@ namespace KvStore.Cli.Tests.Diagnostics;
 public sealed class EventsCommandTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Moves_repairs_and_elections_are_listed_once_and_in_order_while_a_node_is_down()
     {
         await using var nodes = await SomeNodes.StartAsync(3, replicas: 3, node => node with { DataGroups = 2 });

@@ -39,6 +39,7 @@ public sealed class LargeRecordTests : IDisposable
         entries.Select(each => (each.Key, each.Value)).SequenceEqual([(Bytes("large"), Value), (LongKey, Bytes("v"))]));
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task They_survive_reclaim_a_replica_move_a_restart_and_a_restore()
     {
         using var log = new FakeLoggerFactory();

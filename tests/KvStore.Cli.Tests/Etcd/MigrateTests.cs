@@ -146,6 +146,7 @@ public sealed class MigrateTests : IDisposable
     }
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public async Task A_long_history_is_copied_only_on_request()
     {
         await using var scene = await StartAsync();
@@ -201,6 +202,7 @@ public sealed class MigrateTests : IDisposable
     }
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public async Task A_continuous_backup_survives_a_migration_and_restores_its_keys_with_their_leases()
     {
         await using var scene = await StartAsync();

@@ -58,6 +58,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public async Task The_largest_records_are_migrated_saved_for_etcd_and_restored_from_etcd()
     {
         var options = LargeRecordTests.Options();
@@ -78,6 +79,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public async Task Users_and_roles_go_from_etcd_to_KvStore_and_back()
     {
         await using var scene = await StartAsync(nodes: 1, "--bcrypt-cost", "4");
@@ -116,6 +118,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_refused_file_leaves_the_keyspace_empty_and_an_interrupted_restore_resumes()
     {
         await using var cluster = await KvTestCluster.StartAsync(1);
@@ -179,6 +182,7 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_watch_starts_at_the_compaction_revision_unless_that_has_deleted_a_key()
     {
         await using var cluster = await KvTestCluster.StartAsync(1);

@@ -45,6 +45,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_lost_volume_is_replaced_and_empty_volumes_never_bootstrap_again()
     {
         Assert.Equal(ChartUsers.Names, (await _admin.Client.Users.ListAsync()).Select(user => user.Name).Order());
@@ -69,6 +70,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_is_drained_before_it_is_deleted_and_its_ordinal_returns_with_a_new_id()
     {
         var refusal = await Assert.ThrowsAsync<CommandException>(() => _kubernetes.PrepareAsync(2));

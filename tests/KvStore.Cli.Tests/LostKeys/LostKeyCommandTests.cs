@@ -46,6 +46,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_key_is_deleted_without_the_confirmation_of_all_nodes_only_by_force()
     {
         await using var cluster = await CorruptibleCluster.StartAsync(count: 3);
@@ -70,6 +71,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_write_that_is_the_first_to_read_a_lost_value_of_a_single_node_fails_alone()
     {
         await using var cluster = await CorruptibleCluster.StartAsync(count: 1);
@@ -94,6 +96,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_write_of_a_single_node_continues_after_its_intact_value_was_read_from_the_disk()
     {
         await using var cluster = await CorruptibleCluster.StartAsync(count: 1);
@@ -121,6 +124,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_value_that_only_a_cache_has_intact_is_not_lost()
     {
         await using var cluster = await CorruptibleCluster.StartAsync(count: 3);
@@ -137,6 +141,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Theory, InlineData(1), InlineData(3)]
+    [Trait("Category", "Long")]
     public async Task An_indexed_key_is_deleted_with_its_entries(int nodes)
     {
         await using var cluster = await CorruptibleCluster.StartAsync(nodes);
@@ -173,6 +178,7 @@ public sealed class LostKeyCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task More_keys_than_one_page_and_the_longest_keys_are_listed_and_deleted()
     {
         const int Count = 300, EtcdKeyBytes = 200_000;

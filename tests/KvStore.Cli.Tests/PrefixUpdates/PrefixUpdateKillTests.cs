@@ -27,6 +27,7 @@ public sealed class PrefixUpdateKillTests(MovingRangeNode node) : IClassFixture<
 
     [Theory]
     [MemberData(nameof(ProcessSeeds))]
+    [Trait("Category", "Long")]
     public Task Killed_processes_update_each_record_once(int seed) =>
         KillAndResumeAsync(seed, kills: 3, RunUntilKilledAsync);
 

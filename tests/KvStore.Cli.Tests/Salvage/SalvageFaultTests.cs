@@ -15,6 +15,7 @@ public sealed class SalvageFaultTests(ITestOutputHelper log)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task Every_key_has_its_value_or_is_reported_and_the_original_is_unchanged(bool isEncrypted)
     {
         await using var written = new WrittenDirectory();

@@ -13,7 +13,7 @@ public sealed class BackupFaultTests
     private static readonly InvalidOperationException Killed = new("kvctl was killed");
     private static readonly int Stride = TestSize.Of(3, 1);
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void Twenty_moments_come_back_though_nodes_and_kvctl_die_and_replicas_move()
     {
         for (var seed = 1; seed <= TestSize.Of(1, 20); seed++) Disturbed((ulong)seed, BackupBug.None);
@@ -22,7 +22,7 @@ public sealed class BackupFaultTests
     [Scenario]
     public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, Stride);
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void A_backup_goes_on_when_any_step_fails_after_it_took_effect() =>
         FailAtEachStep(new IOException("the connection is lost"), BackupBug.None, TestSize.Of(5, 1));
 
@@ -49,8 +49,8 @@ public sealed class BackupFaultTests
         }
     }
 
-    [Scenario(BackupBug.ManifestBeforeFiles, "is missing")]
-    [Scenario(BackupBug.HoldAheadOfFiles, "after a gap")]
+    [Scenario(BackupBug.ManifestBeforeFiles, "is missing", IsLong = true)]
+    [Scenario(BackupBug.HoldAheadOfFiles, "after a gap", IsLong = true)]
     [Scenario(BackupBug.RevisionsGoBack, "revisions went back")]
     [Scenario(BackupBug.GapAfterLeaderChange, "instead of one of")]
     public void A_planted_bug_is_found(BackupBug bug, string finding)

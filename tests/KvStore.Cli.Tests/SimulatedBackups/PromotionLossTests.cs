@@ -135,7 +135,7 @@ public sealed class PromotionLossTests : IDisposable
             StandbyPosition.Of(_scene.Role)!.Keyspaces.Live.SelectMany(keyspace => keyspace.Indexes ?? []);
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void Every_command_reports_that_another_standby_has_been_promoted()
     {
         const string Replaced = "the standby other has replaced";

@@ -5,4 +5,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 internal sealed class ScenarioAttribute(params object[] arguments) : Attribute
 {
     public object[] Arguments => arguments;
+
+    /// <summary>Whether the scenario belongs to the category Long, which CI leaves out.</summary>
+    public bool IsLong { get; set; }
 }

@@ -22,11 +22,11 @@ public sealed class ScenarioProcess : IDisposable
             },
         })!;
 
-    internal static Dictionary<string, (MethodInfo Method, object[] Arguments)> Scenarios { get; } = (
+    internal static Dictionary<string, (MethodInfo Method, ScenarioAttribute Scenario)> Scenarios { get; } = (
         from type in typeof(ScenarioProcess).Assembly.GetTypes()
         from method in type.GetMethods()
         from scenario in method.GetCustomAttributes<ScenarioAttribute>()
-        select ($"{method.Name}({string.Join(", ", scenario.Arguments)})", (method, scenario.Arguments)))
+        select ($"{method.Name}({string.Join(", ", scenario.Arguments)})", (method, scenario)))
         .ToDictionary();
 
     /// <summary>Returns the scenario's failure, or null if it has passed.</summary>
@@ -47,11 +47,11 @@ public sealed class ScenarioProcess : IDisposable
     {
         while (Console.ReadLine() is { } name)
         {
-            var (method, arguments) = Scenarios[name];
+            var (method, scenario) = Scenarios[name];
             var failure = Record.Exception(() =>
             {
                 var instance = Activator.CreateInstance(method.DeclaringType!);
-                using (instance as IDisposable) method.Invoke(instance, arguments);
+                using (instance as IDisposable) method.Invoke(instance, scenario.Arguments);
             });
             Console.WriteLine(JsonSerializer.Serialize((failure?.InnerException ?? failure)?.ToString()));
         }

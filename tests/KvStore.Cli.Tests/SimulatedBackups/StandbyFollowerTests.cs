@@ -12,7 +12,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 
 public sealed class StandbyFollowerTests
 {
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void A_follower_that_is_killed_after_any_step_is_continued_by_the_next()
     {
         using var scene = new StandbyScene();

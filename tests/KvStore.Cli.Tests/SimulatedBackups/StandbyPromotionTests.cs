@@ -54,7 +54,7 @@ public sealed class StandbyPromotionTests
             Assert.Throws<KvBackupException>(() => scene.Source.Save(1)).Message, StringComparison.Ordinal);
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void A_switchover_that_is_killed_after_any_step_leaves_at_most_one_cluster_open_and_loses_nothing()
     {
         using var scene = new StandbyScene();

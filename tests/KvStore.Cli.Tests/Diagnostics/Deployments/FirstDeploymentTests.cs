@@ -31,6 +31,7 @@ public sealed class FirstDeploymentTests(ITestOutputHelper output)
     [InlineData("the volume is empty on node 3")]
     [InlineData("the start is omitted on node 3")]
     [InlineData("Join has a wrong port on node 4")]
+    [Trait("Category", "Long")]
     public async Task Doctor_names_a_common_mistake(string name) =>
         Assert.Equal(Outcome.Doctor, await MakeAsync(Mistakes.All.Single(mistake => mistake.Name == name)));
 
