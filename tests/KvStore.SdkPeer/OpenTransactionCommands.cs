@@ -24,10 +24,8 @@ internal sealed class OpenTransactionCommands(Connection connection)
 
     public async Task<string?> GetInAsync(string name, string key) => await (await AttemptOf(name)).GetStringAsync(key);
 
-#if HAS_BULK_EXTENSIONS
     public async Task<string?[]> GetManyInAsync(string name, string[] keys) =>
         [.. (await (await AttemptOf(name)).GetManyAsync(keys)).Select(entry => entry?.ValueText)];
-#endif
 
     public async Task<List<string>> ScanInAsync(string name, string prefix)
     {
