@@ -9,6 +9,7 @@ public sealed class ChatTests(FailingCluster cluster) : IClassFixture<FailingClu
     private static readonly string[] Writers = ["ann", "bob", "eve"];
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Watchers_see_one_order_and_each_message_is_counted_once_while_a_node_is_killed()
     {
         var room = new ChatRoom(cluster.Client, "lobby");

@@ -9,6 +9,7 @@ public sealed class CrawlerTests(FailingCluster cluster) : IClassFixture<Failing
     private const int Permits = 100_000, LinksAhead = 6;
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Each_page_is_enqueued_and_indexed_once_while_a_node_is_killed()
     {
         // Each page links to its neighbours, so several workers discover the same links. The site has no last page

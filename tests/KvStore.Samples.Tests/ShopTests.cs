@@ -16,6 +16,7 @@ namespace KvStore.Samples.Tests;
 public sealed partial class ShopTests(FailingCluster cluster) : IClassFixture<FailingCluster>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_order_is_listed_and_confirmed_and_none_oversells_while_a_node_is_killed()
     {
         const int lamps = 24;

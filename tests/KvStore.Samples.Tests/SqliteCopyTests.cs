@@ -61,6 +61,7 @@ public sealed class SqliteCopyTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_copy_survives_kills_at_random_moments_and_applies_each_change_once()
     {
         for (var round = 0; round < TestSize.Of(quick: 4, full: 60); round++)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the web console in Chromium, and checks the types of its scripts and lints them.
-# usage: tests/scripts/console.sh [long]    the long form has the other pages, and the checker's report
+# usage: tests/scripts/console.sh [long]    the long form has sign-in, the other pages and the checker's report
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"
@@ -12,7 +12,7 @@ done
 
 if [ "${1:-}" = long ]; then
   build_jepsen
-  for page in records jobs diagnosis report; do ./run --test-reporter=spec $page.test.js; done
+  for page in access records jobs diagnosis report; do ./run --test-reporter=spec $page.test.js; done
   exit
 fi
 

@@ -22,9 +22,11 @@ public sealed class AuthDifferentialTests(ITestOutputHelper output)
     public Task A_single_node_treats_users_like_etcd() => CompareThroughAsync(EntryNode.Leader);
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public Task A_follower_treats_users_like_etcd() => CompareThroughAsync(EntryNode.Follower);
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public Task A_node_without_a_replica_treats_users_like_etcd() => CompareThroughAsync(EntryNode.WithoutReplica);
 
     private async Task CompareThroughAsync(EntryNode node)

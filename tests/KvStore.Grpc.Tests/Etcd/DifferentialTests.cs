@@ -18,9 +18,11 @@ public sealed class DifferentialTests(ITestOutputHelper output)
     public Task A_single_node_answers_like_etcd() => CompareThroughAsync(EntryNode.Leader);
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public Task A_follower_answers_like_etcd() => CompareThroughAsync(EntryNode.Follower);
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public Task A_node_without_a_replica_answers_like_etcd() => CompareThroughAsync(EntryNode.WithoutReplica);
 
     private async Task CompareThroughAsync(EntryNode node)

@@ -229,6 +229,7 @@ public sealed class PlannerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Emptied_ranges_are_merged_once_they_are_idle_and_have_no_history()
     {
         var cluster = Filled(100);
@@ -261,6 +262,7 @@ public sealed class PlannerTests
 
     /// <summary>Sizes and loads change at random, leaders change, and some hand-offs fail.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void Any_cluster_settles_within_its_limits_and_no_keys_return_to_a_group_that_they_have_just_left()
     {
         var handOffs = 0;

@@ -189,6 +189,7 @@ public class CheckpointTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_snapshot_lives_as_long_as_its_receiver_takes_it_whoever_leads_and_whatever_breaks()
     {
         using var cluster = StartedSmall(8);

@@ -5,6 +5,7 @@ namespace KvStore.Node.Tests.Cluster;
 public class LeaderBalanceTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void Leaders_spread_over_nodes_again_after_a_restart_and_then_stay()
     {
         using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 6 });
@@ -25,6 +26,7 @@ public class LeaderBalanceTests
     }
 
     [Theory, InlineData(12, false), InlineData(12, true), InlineData(48, false)]
+    [Trait("Category", "Long")]
     public void Leaders_are_even_within_30_seconds_after_a_rolling_restart(int groups, bool crashes)
     {
         using var cluster = VirtualCluster.Started(2, configure: options => options with { DataGroups = groups });

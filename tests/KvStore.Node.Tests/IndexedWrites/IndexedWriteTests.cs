@@ -191,6 +191,7 @@ public sealed class IndexedWriteTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void A_deletion_of_too_many_entries_is_refused_so_that_an_sdk_divides_it(bool isApart)
     {
         using var cluster = new IndexedCluster(seed: 8, isApart);

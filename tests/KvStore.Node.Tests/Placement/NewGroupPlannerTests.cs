@@ -15,6 +15,7 @@ public sealed class NewGroupPlannerTests
 {
     [Theory, InlineData(3, 4), InlineData(4, 5), InlineData(5, 6), InlineData(6, 8), InlineData(12, 16)]
     [InlineData(51, 64)]
+    [Trait("Category", "Long")]
     public void Nodes_that_join_one_by_one_get_about_four_replicas_each(int nodes, int groups)
     {
         var map = First();

@@ -69,7 +69,7 @@ def a_transaction_runs_again(stage: Stage, driver: Driver, proxy: Proxy, key: st
     assert running.result() == 2
 
 
-@scenario(Lane.SECURE, together=True)
+@scenario(Lane.SECURE, together=True, is_long=True)
 def applications_follow_a_promoted_standby(stage: Stage) -> None:
     sites = Sites(stage.cleanup)
     runs = [

@@ -1,0 +1,132 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { after, before, describe, test } from "node:test";
+import { Cluster, signIn, sized } from "./cluster.js";
+import { issuer, requestToken, startProvider } from "./provider.js";
+
+/** @type {Cluster} */
+let cluster;
+
+/** @param {import("playwright-core").Page} page @param {string} name */
+const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+
+/** @param {import("playwright-core").Page} page */
+const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");
+
+describe("a cluster with TLS", () => {
+  before(async () => { cluster = await Cluster.start(["--secure", "--nodes", "1"]); });
+  after(() => cluster.stop());
+
+  test("without users, a browser needs a certificate", async () => {
+    const page = await cluster.open("keys");
+    await page.getByText("a client certificate is required").waitFor();
+    await page.close();
+  });
+
+  test("a user who is limited to app/ sees nothing else", async () => {
+    await cluster.kvctl("user", "init", "kvctl");
+    await cluster.kvctl("role", "add", "app");
+    await cluster.kvctl("role", "grant", "app", "read", "--prefix", "app/");
+    await cluster.run(["user", "add", "ann", "--role", "app", "--with-password"], "open sesame\n");
+    await cluster.import([["app/colour", "blue"], ["apple", "hidden"], ["secret/plan", "hidden"]]);
+    const holder = cluster.background("elect", "secret", "hidden");
+    try {
+      await once(holder.stdout, "data");
+      const page = await cluster.open("overview");
+      await signIn(page, "ann", "wrong password");
+      await page.getByRole("alert").getByText(/password/).waitFor();
+      await signIn(page, "ann", "open sesame");
+      await listed(page).waitFor();
+      assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
+      assert.deepEqual(await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
+        ["Keys", "Indexes", "Locks", "Queues", "Cron jobs"]);
+
+      await page.getByRole("link", { name: "Table" }).click();
+      await page.getByRole("row", { name: "app/colour blue" }).waitFor();
+      assert.equal(await page.getByRole("row").count(), 2);
+
+      await page.goto(`${cluster.origin}/#/keys?prefix=app/&key=app/colour`);
+      await click(page, "Edit");
+      await click(page, "Save");
+      await page.getByText("user ann may not write").waitFor();
+      await page.goto(`${cluster.origin}/#/keys?prefix=secret/&key=secret/plan`);
+      await page.getByText("user ann may not read").waitFor();
+      await page.goto(`${cluster.origin}/#/locks`);
+      await page.getByText("No lock is held.").waitFor();
+      const statuses = await page.evaluate(names => Promise.all(names.map(async name =>
+        (await fetch(`/console/api/${name}`, { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" })).status)),
+      ["overview", "charts", "ranges", "users", "count", "top", "slow", "events", "inspect"]);
+      assert.deepEqual(new Set(statuses), new Set([403]));
+      assert.equal(await page.evaluate(() => document.cookie), "");
+
+      await click(page, "Sign out");
+      await page.getByLabel("Password").waitFor();
+      await page.close();
+    } finally {
+      holder.kill();
+    }
+  });
+
+  test("the size of a folder counts only the keys that the user may read", async () => {
+    await cluster.kvctl("cluster", "balance", "--pause");
+    await cluster.kvctl("role", "add", "acme");
+    await cluster.kvctl("role", "grant", "acme", "read", "--prefix", "org/acme/");
+    await cluster.run(["user", "add", "acme", "--role", "acme", "--with-password"], "open sesame\n");
+    await cluster.import(["acme/users/1", "acmes/users/1", "zeta/users/1"].map(key => [`org/${key}`, '{"login":"ann"}']));
+    await cluster.kvctl("index", "create", "org/", "login", "--per-tenant", "--subprefix", "users/", "--field", "/login");
+    await cluster.kvctl("index", "create", "org/", "global", "--field", "/login");
+    const page = await cluster.open("keys");
+    await signIn(page, "acme", "open sesame");
+    await sized(page, "org/", "67 B");
+    await page.getByText("1 key, 67 B including 36 B of index entries").waitFor();
+    const other = await page.evaluate(async () => (await fetch("/console/api/key-sizes", {
+      method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ key: btoa("org/zeta/") }),
+    })).json());
+    assert.deepEqual(other, { total: null, items: [], missing: [] });
+    await page.close();
+  });
+
+  test("a token of an OpenID provider signs in, also after the provider has rotated its key and failed", async () => {
+    /** @param {string} token @param {string[]} words */
+    const withToken = async (token, ...words) => {
+      await writeFile(`${cluster.directory}/token`, token);
+      return cluster.kvctl("--token-file", "token", ...words);
+    };
+    let provider = await startProvider("first");
+    try {
+      await cluster.kvctl("issuer", "trust", "sso", "--url", issuer, "--audience", "urn:kvstore");
+      await cluster.kvctl("issuer", "grant", "sso", "app", "--claim", "sub=shop", "--claim", "scope=read");
+      assert.match(await cluster.kvctl("issuer", "list"), /discovery\s+app\s+scope=read sub=shop/);
+      await once(provider.close(), "close");
+      provider = await startProvider("second");
+      const token = await requestToken("urn:kvstore", "write read");
+      assert.equal(await withToken(token, "get", "app/colour"), "blue");
+      await assert.rejects(withToken(await requestToken("urn:other", "read"), "get", "app/colour"),
+        { code: 8, stderr: /not issued for the audience 'urn:kvstore'/ });
+      await once(provider.close(), "close");
+      await cluster.kvctl("local", "restart", "1");
+
+      const page = await cluster.open("keys");
+      await page.getByLabel("Or a token").fill(token);
+      await page.keyboard.press("Enter");
+      await page.getByText("sso:shop on node 1").waitFor();
+      await listed(page).waitFor();
+      assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
+      await page.close();
+    } finally {
+      provider.close();
+    }
+  });
+
+  test("kvctl revokes a certificate", async () => {
+    const certificate = ".kvstore/certs/client-ann.crt";
+    await cluster.kvctl("cert", "create", "client", "ann", "--directory", ".kvstore/certs");
+    await cluster.kvctl("cert", "revoke", certificate);
+    assert.match(await cluster.kvctl("cert", "revocations"), /client\s+ann\s+[0-9a-f]{64}/);
+    await assert.rejects(cluster.kvctl("--cert", certificate, "get", "app/colour"),
+      { code: 8, stderr: /does not accept the client's certificate/ });
+    await cluster.kvctl("cert", "unrevoke", certificate);
+    assert.equal(await cluster.kvctl("--cert", certificate, "get", "app/colour"), "blue");
+  });
+});
