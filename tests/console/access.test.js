@@ -2,17 +2,11 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
-import { Cluster, signIn, sized } from "./cluster.js";
+import { click, Cluster, listed, signIn, sized } from "./cluster.js";
 import { issuer, requestToken, startProvider } from "./provider.js";
 
 /** @type {Cluster} */
 let cluster;
-
-/** @param {import("playwright-core").Page} page @param {string} name */
-const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
-
-/** @param {import("playwright-core").Page} page */
-const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");
 
 describe("a cluster with TLS", () => {
   before(async () => { cluster = await Cluster.start(["--secure", "--nodes", "1"]); });

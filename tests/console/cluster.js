@@ -103,3 +103,9 @@ export async function signIn(page, name, password) {
  */
 export const sized = (page, name, size) => page.getByRole("list", { name: "Keys" }).getByRole("listitem")
   .filter({ has: page.getByRole("link", { name, exact: true }) }).getByText(size, { exact: true }).waitFor();
+
+/** @param {import("playwright-core").Page} page @param {string} name */
+export const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+
+/** @param {import("playwright-core").Page} page */
+export const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");

@@ -2,16 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, before, describe, test } from "node:test";
-import { Cluster } from "./cluster.js";
+import { click, Cluster, listed } from "./cluster.js";
 
 /** @type {Cluster} */
 let cluster;
-
-/** @param {import("playwright-core").Page} page @param {string} name */
-const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
-
-/** @param {import("playwright-core").Page} page */
-const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");
 
 describe("a cluster without users", () => {
   before(async () => { cluster = await Cluster.start(); });
