@@ -57,9 +57,11 @@ internal static class DisksCommand
     {
         var selects = SelectionOf(Line.ParseOrThrow(words));
 
-        // The caller may occupy the only worker of the thread pool, which FASTER needs.
+        // FASTER needs the only worker of the thread pool, so a case gets its own thread. The caller must continue on
+        // that worker, because the other simulators are repeatable only there.
+        var ownThread = TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;
         return new SeedRunner(seed => Task.Factory.StartNew(() => FailureOf((int)seed), CancellationToken.None,
-            TaskCreationOptions.LongRunning, TaskScheduler.Default))
+            ownThread, TaskScheduler.Default))
         {
             Selects = seed => selects((int)seed),
         };
