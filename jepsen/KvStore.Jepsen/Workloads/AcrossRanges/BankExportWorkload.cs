@@ -62,13 +62,27 @@ internal sealed class BankExportWorkload : IWorkload
 
         for (var pause = FirstPause; !_loadStopped.Task.IsCompleted; pause *= PauseGrowth)
         {
-            var endpoints = string.Join(',', site.Endpoints.Select(endpoint => $"http://{endpoint}"));
             var from = site.Recorder.Now;
-            var lines = await KvctlProgram.RunAsync(["export", "--timeout", "60s", "--endpoints", endpoints],
-                site.Directory, ExportTimeMax, cancellationToken);
-            _exports.Add((new JsonArray(from, site.Recorder.Now), Bank.DescribeExport(lines)));
+            if (await TryExportAsync(site, cancellationToken) is { } lines)
+                _exports.Add((new JsonArray(from, site.Recorder.Now), Bank.DescribeExport(lines)));
 
             await Task.WhenAny(Task.Delay(pause, cancellationToken), _loadStopped.Task);
+        }
+    }
+
+    /// <summary>Returns null if a nemesis has killed all nodes, because kvctl then does not wait for one.</summary>
+    private static async Task<string?> TryExportAsync(WorkloadContext site, CancellationToken cancellationToken)
+    {
+        var endpoints = string.Join(',', site.Endpoints.Select(endpoint => $"http://{endpoint}"));
+        try
+        {
+            return await KvctlProgram.RunAsync(["export", "--timeout", "60s", "--endpoints", endpoints],
+                site.Directory, ExportTimeMax, cancellationToken);
+        }
+        catch (InvalidOperationException e)
+            when (e.Message.Contains("kvctl: No node can be reached", StringComparison.Ordinal))
+        {
+            return null;
         }
     }
 }
