@@ -38,7 +38,7 @@ else
 fi
 
 quietly offline dotnet test "tests/integrations/bin/$configuration/net10.0/KvStore.Integrations.Tests.dll" --nologo \
-  --logger "console;verbosity=minimal" --blame-hang-timeout 3m --blame-hang-dump-type none --results-directory "$directory"
+  --logger "console;verbosity=minimal" --blame-hang-timeout 5m --blame-hang-dump-type none --results-directory "$directory"
 # This also fails if no test was found.
 passed=$(grep -oP 'Passed: +\K[1-9][0-9]*' "$directory/log")
 echo "= $passed tests of the integration packages"

@@ -83,7 +83,7 @@ run 0 "2 passed, 0 failed" --all planted mode
 # A long group has native programs, and repeats no part of CI. Only a part that runs alone has an idle machine.
 run 0 "11 passed, 0 failed" --long users
 printed "= mode ,yes,false,first second"
-matches "$(cat arguments)" "KvStore.Server.Tests.dll .* --filter Category=Long --blame-hang-timeout 3m" "the arguments"
+matches "$(cat arguments)" "KvStore.Server.Tests.dll .* --filter Category=Long --blame-hang-timeout 5m" "the arguments"
 run 0 "2 passed, 0 failed" --long faults
 same "$(grep -v '^planted' events | xargs)" "build Jepsen Server Cli false programs alone"
 grep -qx "planted yes" events || fail "a part beside others was told that the machine is idle"

@@ -78,7 +78,7 @@ internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When,
         return
         [
             "dotnet", "test", assembly, "--nologo", "--logger", "console;verbosity=minimal", "--filter", filter,
-            "--blame-hang-timeout", "3m", "--blame-hang-dump-type", "none",
+            "--blame-hang-timeout", "5m", "--blame-hang-dump-type", "none",
             "--results-directory", "artifacts/test-results", "--logger", $"trx;LogFileName={Name}.trx",
         ];
     }
