@@ -74,13 +74,16 @@ internal sealed class BankExportWorkload : IWorkload
     private static async Task<string?> TryExportAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         var endpoints = string.Join(',', site.Endpoints.Select(endpoint => $"http://{endpoint}"));
+        var listening = await ListeningProcesses.FindAsync(site.Cluster.Nodes, cancellationToken);
+
         try
         {
             return await KvctlProgram.RunAsync(["export", "--timeout", "60s", "--endpoints", endpoints],
                 site.Directory, ExportTimeMax, cancellationToken);
         }
         catch (InvalidOperationException e)
-            when (e.Message.Contains("kvctl: No node can be reached", StringComparison.Ordinal))
+            when (e.Message.Contains("kvctl: No node can be reached", StringComparison.Ordinal)
+                && !listening.AnySurvives)
         {
             return null;
         }
