@@ -242,8 +242,7 @@ build_planted() {
   stale "$1" "$root/src" "$root/tools/Shared" "$root"/jepsen/KvStore.{Linearizability,Jepsen/Workloads} \
     "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
   echo "Building $2 with planted bugs …" >&2
-  # tools/test has built this tool with the solution.
-  [ -n "${KV_RUN_DIRECTORY:-}" ] || build tests/KvStore.Planting
+  ! stale "$tool" "$root/tests/KvStore.Planting" || build tests/KvStore.Planting
   dotnet "$tool" "$root" "$planted" || exit 1
   (root=$planted build "$2") || exit 1
   touch "$1"
