@@ -73,9 +73,9 @@ def test_the_last_addresses_serve_while_dns_is_slow_or_fails(
 ) -> None:
     draws, count = random.Random(seed), connect("kv.test")
     assert count() == 0
-    for _ in range(4):
+    for error in draws.sample([0, socket.EAI_AGAIN, socket.EAI_FAIL, socket.EAI_NONAME], 4):
         dns.finish_lookups()
-        dns.error = draws.choice([0, socket.EAI_AGAIN, socket.EAI_FAIL])
+        dns.error = error
         if not dns.error or draws.random() < 0.5:
             dns.released.clear()
         assert count() == 0

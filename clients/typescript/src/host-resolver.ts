@@ -8,13 +8,13 @@ const refreshWaitMaxMs = 200;
 type Outcome = Dns.LookupAddress[] | NodeJS.ErrnoException;
 
 interface Host {
-  /** The last answer. It is the last failure only if DNS has never answered. */
-  known?: Outcome;
+  /** The result of the last successful lookup. */
+  addresses?: Dns.LookupAddress[];
   running?: Lookup;
 }
 
 interface Lookup {
-  /** Resolves to what is known about the host after the lookup. */
+  /** Resolves to the host's addresses after the lookup, or to its error if the host has never had any. */
   finished: Promise<Outcome>;
   beganAt: number;
 }
@@ -23,8 +23,8 @@ interface Lookup {
  * Finds the addresses for each new connection, so that slow DNS delays only the first one.
  *
  * Every connection starts a lookup, because addresses change. If the lookup fails or is slow, the connection uses the
- * last answer, and a late answer serves the next connection. As in RFC 8767, the answer that a name does not exist
- * replaces its addresses, which may belong to another machine by then.
+ * last addresses, and a late answer serves the next connection. That includes the failure "no such name", which glibc
+ * also reports for an outage of DNS if another source of names follows it in nsswitch.conf.
  */
 export class HostResolver {
   readonly #dns: typeof Dns;
@@ -51,7 +51,7 @@ export class HostResolver {
    */
   async prefetch(names: string[]): Promise<void> {
     for (const name of names)
-      if (!this.#isClosed && !isAnswer(this.#hosts.get(name)?.known)) await this.#refresh(name).finished;
+      if (!this.#isClosed && !this.#hosts.get(name)?.addresses) await this.#refresh(name).finished;
   }
 
   /** Stops prefetching, because a lookup keeps the process running. */
@@ -60,9 +60,9 @@ export class HostResolver {
   }
 
   async #resolve(name: string): Promise<Outcome> {
-    const earlier = this.#hosts.get(name)?.known;
+    const earlier = this.#hosts.get(name)?.addresses;
     const { finished, beganAt } = this.#refresh(name);
-    if (!earlier || !isAnswer(earlier)) return await finished;
+    if (!earlier) return await finished;
     return await waitFor(finished, beganAt + refreshWaitMaxMs - performance.now()) ?? earlier;
   }
 
@@ -74,7 +74,8 @@ export class HostResolver {
       beganAt: performance.now(),
       finished: this.#lookUp(name).then(outcome => {
         delete host.running;
-        return host.known = !isAnswer(outcome) && host.known && isAnswer(host.known) ? host.known : outcome;
+        if (Array.isArray(outcome)) host.addresses = outcome;
+        return host.addresses ?? outcome;
       }),
     };
   }
@@ -86,8 +87,4 @@ export class HostResolver {
       this.#dns.lookup(name, { all: true, hints }, (error, addresses) => resolve(error ?? addresses)))
       .catch((error: unknown) => error as Error);
   }
-}
-
-function isAnswer(outcome: Outcome | undefined): boolean {
-  return Array.isArray(outcome) || outcome?.code === "ENOTFOUND";
 }

@@ -41,11 +41,7 @@ async function startNamed(count: number): Promise<FakeNode> {
   return node;
 }
 
-function closeConnections(node: FakeNode): void {
-  for (const request of node.requests) request.socket.destroy();
-}
-
-const outages = [[true, undefined], [true, "EAI_AGAIN"], [false, "EAI_AGAIN"], [false, "EAI_FAIL"]] as const;
+const outages = [[true, undefined], [true, "EAI_AGAIN"], [false, "EAI_AGAIN"], [false, "ENOTFOUND"]] as const;
 
 test.for(outages)("The last addresses serve reconnections and failovers while DNS is down (held: %s, error: %s)",
   async ([isHeld, errorCode]) => {
@@ -61,13 +57,11 @@ test.for(outages)("The last addresses serve reconnections and failovers while DN
     expect(await kv.count()).toBe(1);
   });
 
-test("A name that has been deleted loses its addresses, and a later answer restores them", async () => {
+test("A name without addresses fails calls until a lookup succeeds", async () => {
   const [node, faulty] = [await startNamed(1), new FaultyDns()];
   const kv = new Client(node.address, { ...options, timeoutMs: 3000, spread: false });
-  expect(await kv.count()).toBe(1);
 
   faulty.errorCode = "ENOTFOUND";
-  closeConnections(node);
   await expect(kv.count()).rejects.toThrow();
 
   faulty.errorCode = undefined;

@@ -8,8 +8,8 @@ namespace KvStore.Protocol.Resolving;
 /// </summary>
 /// <remarks>
 /// Every connection starts a lookup, because addresses change. If the lookup fails or is slow, the connection uses the
-/// last answer, and a late answer serves the next connection. As in RFC 8767, the answer that a name does not exist
-/// replaces its addresses, which may belong to another machine by then.
+/// last addresses, and a late answer serves the next connection. That includes the failure "no such name", which glibc
+/// also reports for an outage of DNS if another source of names follows it in nsswitch.conf.
 /// </remarks>
 internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
 {
@@ -48,7 +48,7 @@ internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
     /// <summary>Starts the first lookup of a name early, so that a later failover does not wait for DNS.</summary>
     public void Prefetch(string name)
     {
-        if (!HasAnswer(name)) Refresh(name, TimeSpan.Zero);
+        if (!HasAddresses(name)) Refresh(name, TimeSpan.Zero);
     }
 
     /// <summary>Stores an address at which the host was found without DNS. It applies until DNS next answers.</summary>
@@ -64,11 +64,11 @@ internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
         lock (_gate) return HostOf(name).Known?.Addresses.Contains(address) == true;
     }
 
-    /// <summary>Whether the name is an IP address, or has an answer that a connection can fall back on.</summary>
-    public bool HasAnswer(string name)
+    /// <summary>Whether the name is an IP address, or has addresses that a connection can fall back on.</summary>
+    public bool HasAddresses(string name)
     {
         if (IPAddress.TryParse(name, out _)) return true;
-        lock (_gate) return HostOf(name).Known is { IsAnswer: true };
+        lock (_gate) return HostOf(name).Known is { Error: SocketError.Success };
     }
 
     /// <summary>Returns the names whose first lookup is still running.</summary>
@@ -83,7 +83,7 @@ internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
         {
             var host = HostOf(name);
             if (host.Lookup is null) (host.Lookup, host.BeganAt) = (lookups.StartAsync(name), time.GetTimestamp());
-            if (host.Known is not { IsAnswer: true }) return (host.Lookup, firstWaitMax);
+            if (host.Known is not { Error: SocketError.Success }) return (host.Lookup, firstWaitMax);
 
             var left = RefreshWaitMax - time.GetElapsedTime(host.BeganAt);
             return (host.Lookup, left > TimeSpan.Zero ? left : TimeSpan.Zero);
@@ -96,8 +96,8 @@ internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
             return HostOf(name).Known switch
             {
                 { Error: SocketError.Success } known => known.Addresses,
-                { IsAnswer: true } missing => throw new SocketException((int)missing.Error),
-                { } failed => throw new SocketException((int)failed.Error, $"The DNS lookup of {name} has failed"),
+                { } failed => throw new SocketException((int)failed.Error,
+                    $"The DNS lookup of {name} has failed ({failed.Error})"),
                 null => throw new SocketException((int)SocketError.TryAgain,
                     $"The DNS lookup of {name} has not finished"),
             };
@@ -111,13 +111,13 @@ internal sealed class HostResolver(HostLookups lookups, TimeProvider time)
 
         host.Lookup = null;
         var result = finished.GetAwaiter().GetResult();
-        if (result.IsAnswer || host.Known is not { IsAnswer: true }) host.Known = result;
+        if (result.Error == SocketError.Success || host.Known?.Error != SocketError.Success) host.Known = result;
         return host;
     }
 
     private sealed class Host
     {
-        /// <summary>The last answer. It is the last failure only if DNS has never answered.</summary>
+        /// <summary>The last addresses. It is the last failure only if no lookup has ever succeeded.</summary>
         public LookupResult? Known { get; set; }
 
         /// <summary>The lookup whose result is not yet stored in <see cref="Known"/>.</summary>

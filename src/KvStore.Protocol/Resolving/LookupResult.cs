@@ -6,8 +6,4 @@ namespace KvStore.Protocol.Resolving;
 /// <summary>The outcome of one lookup of a host name.</summary>
 /// <param name="Addresses">Empty unless the lookup has succeeded.</param>
 /// <param name="Error">Why there are no addresses.</param>
-internal sealed record LookupResult(IPAddress[] Addresses, SocketError Error = SocketError.Success)
-{
-    /// <summary>Whether DNS has answered, either with addresses or with the fact that the name has none.</summary>
-    public bool IsAnswer => Error is SocketError.Success or SocketError.HostNotFound or SocketError.NoData;
-}
+internal sealed record LookupResult(IPAddress[] Addresses, SocketError Error = SocketError.Success);

@@ -26,15 +26,18 @@ public sealed class SlowDnsTests : IDisposable
         for (var seed = 0; seed < TestSize.Of(30, 1000); seed++) await RunLookupsAsync(new Random(seed));
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task A_client_fails_over_to_nodes_that_it_has_not_used_while_DNS_is_down(bool isSilent)
+    [Theory]
+    [InlineData(false, SocketError.HostNotFound)]
+    [InlineData(true, SocketError.TryAgain)]
+    public async Task A_client_fails_over_to_nodes_that_it_has_not_used_while_DNS_is_down(bool isSilent,
+        SocketError error)
     {
         await using var nodes = await SomeNodes.StartAsync(3, replicas: 3, options => options with { DataGroups = 1 });
         await using var client = await KvClient.ConnectAsync(nodes.Endpoints[0], OptionsWithNames(Patiently.Limit));
         await Patiently.UntilAsync(() => _dns.Finished.Distinct().Count() == 3, "all nodes have been looked up");
 
         if (isSilent) _dns.Hold();
-        _dns.Error = SocketError.TryAgain;
+        _dns.Error = error;
         await nodes.EndAsync(1);
 
         await client.PutAsync("key", "1");
@@ -106,7 +109,7 @@ public sealed class SlowDnsTests : IDisposable
             _dns.Release();
             await lookup;
             var outcome = _dns.Error == SocketError.Success ? $"{_dns.Address}" : $"{_dns.Error}";
-            if (_dns.Error is SocketError.Success or SocketError.HostNotFound) known = outcome;
+            if (_dns.Error == SocketError.Success) known = outcome;
             if (!usesEarlierAnswer) Assert.Equal(known ?? outcome, await resolving);
         }
     }

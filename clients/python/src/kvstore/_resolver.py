@@ -1,8 +1,8 @@
 """Finds the addresses for each new connection, so that slow DNS delays only the first one.
 
 Every connection starts a lookup, because addresses change. If the lookup fails or is slow, the connection uses the last
-answer, and a late answer serves the next connection. As in RFC 8767, the answer that a name does not exist replaces its
-addresses, which may belong to another machine by then.
+addresses, and a late answer serves the next connection. That includes the failure "no such name", which glibc also
+reports for an outage of DNS if another source of names follows it in nsswitch.conf.
 """
 
 import copy
@@ -19,7 +19,6 @@ from ._settings import Endpoint
 
 # How long after its start a lookup is awaited, if there is an earlier answer.
 _REFRESH_WAIT_MAX = 0.2
-_NO_SUCH_NAME = (socket.EAI_NONAME, getattr(socket, "EAI_NODATA", socket.EAI_NONAME))
 
 
 class Resolver:
@@ -33,7 +32,7 @@ class Resolver:
         host = self._host_of(endpoint)
         if not host.is_literal:
             lookup = host.refresh()
-            if host.has_answer:
+            if host.has_addresses:
                 deadline = min(deadline, host.began_at + _REFRESH_WAIT_MAX)
             await runtime.wait_for(lookup, _clock.until(deadline))
         if (known := host.known) is None:
@@ -47,7 +46,7 @@ class Resolver:
         # Once the main thread has finished, as in `atexit`, no thread can be started.
         if not threading.main_thread().is_alive():
             return []
-        return [host.refresh() for host in map(self._host_of, endpoints) if not host.has_answer]
+        return [host.refresh() for host in map(self._host_of, endpoints) if not host.has_addresses]
 
     def _host_of(self, endpoint: Endpoint) -> "_Host":
         key = (endpoint.host, endpoint.port)
@@ -57,7 +56,7 @@ class Resolver:
 class _Host:
     def __init__(self, name: str, port: int) -> None:
         self.known: list[Address] | Exception | None = None
-        """The last answer. It is the last failure only if DNS has never answered."""
+        """The last addresses. It is the last failure only if no lookup has ever succeeded."""
         self.began_at = 0.0
         self.is_literal = _is_ip_address(name)
         self._name, self._port = name, port
@@ -66,8 +65,8 @@ class _Host:
             self._look_up(Future())
 
     @property
-    def has_answer(self) -> bool:
-        return _is_answer(self.known)
+    def has_addresses(self) -> bool:
+        return isinstance(self.known, list)
 
     def refresh(self) -> Future[None]:
         """Starts a lookup, or returns the one that is running."""
@@ -88,13 +87,9 @@ class _Host:
             found = socket.getaddrinfo(self._name, self._port, type=socket.SOCK_STREAM)
             self.known = _alternate([Address(family, protocol, target) for family, _, protocol, _, target in found])
         except Exception as error:
-            if _is_answer(error) or not self.has_answer:
+            if not self.has_addresses:
                 self.known = error
         lookup.set_result(None)
-
-
-def _is_answer(outcome: list[Address] | Exception | None) -> bool:
-    return isinstance(outcome, list) or (isinstance(outcome, socket.gaierror) and outcome.errno in _NO_SUCH_NAME)
 
 
 def _is_ip_address(name: str) -> bool:
