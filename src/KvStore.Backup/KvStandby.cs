@@ -48,9 +48,9 @@ public sealed class KvStandby
     /// <summary>
     /// Opens the standby for writes after its primary is lost. Writes that the backup has not stored are lost.
     /// </summary>
-    /// <param name="backup">The location, to catch up and to stop the old primary's backup, or null if it is lost.
-    /// </param>
-    /// <param name="options">The recovery point.</param>
+    /// <param name="backup">The location, or null if it is lost. The standby catches up from it, and the old primary's
+    /// continuous backup learns from it that it must close its cluster.</param>
+    /// <param name="options">The recovery point, and whether the promotion is a trial.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The time before which the cluster has every acknowledged write of the old primary.</returns>
     public Task<DateTimeOffset> PromoteAsync(KvBackupStore? backup, KvPromotionOptions? options = null,

@@ -197,9 +197,6 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
     /// <summary>The prefix that the client adds to all keys and lock names.</summary>
     public string Prefix { get; init; } = "";
 
-    /// <summary>Null for a command that reports endpoints of different clusters by itself.</summary>
-    public EndpointWarnings? Warnings { get; init; } = new(Console.Error);
-
     /// <summary>Returns a client that the caller disposes. In a shell, its connection stays open after that.</summary>
     public async Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
         KvTransport transport = KvTransport.Unary)
@@ -242,7 +239,6 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         options.Endpoints.Clear();
         (options.Transport, options.DefaultKeyspace, options.Prefix) = (transport, Keyspace, Prefix);
         (options.Timeout, options.ConnectTimeout) = (Timeout, Connection.ConnectTimeout ?? Timeout);
-        options.LoggerFactory = Warnings;
         Console.ConfigureClient?.Invoke(options);
         try
         {

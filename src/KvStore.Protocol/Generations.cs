@@ -12,6 +12,12 @@ internal static class Generations
     public const int Standby = -1;
 
     /// <summary>
+    /// The generation of a standby that was promoted as a trial. It precedes even a standby, so that a trial refuses
+    /// every request that names a generation.
+    /// </summary>
+    public const int Trial = -2;
+
+    /// <summary>
     /// Whether a node has refused a request for another cluster, and is not of an earlier generation. Released nodes
     /// distinguish that from the refusal of a standby or a predecessor only by its text.
     /// </summary>
@@ -23,5 +29,10 @@ internal static class Generations
         || message.Contains("this node belongs to a standby", StringComparison.Ordinal);
 
     public static int Of(ClusterRole? role) =>
-        role?.Kind is ClusterRoleKind.Standby or ClusterRoleKind.Promoting ? Standby : role?.PredecessorIds.Count ?? 0;
+        role is null ? 0 : Of(role.Kind, role.SourceClusterId, role.PredecessorIds.Count);
+
+    /// <summary>A trial is open and has followed a source, but has not replaced it.</summary>
+    public static int Of(ClusterRoleKind kind, string sourceClusterId, int predecessors) =>
+        kind is ClusterRoleKind.Standby or ClusterRoleKind.Promoting ? Standby
+        : predecessors == 0 && sourceClusterId.Length > 0 ? Trial : predecessors;
 }

@@ -20,7 +20,8 @@ internal static class FailoverScenario
             async () => (await standby.KvctlAsync("issuer list")).Contains("shop:default", StringComparison.Ordinal),
             "the standby has the rule");
         await using var app = await standby.SignInAsync(standby);
-        await Check.UntilAsync(async () => await app.GetStringAsync("order") == "1", "the standby has the key");
+        var stale = new KvReadOptions { Consistency = KvConsistency.Stale };
+        await Check.UntilAsync(async () => await app.GetStringAsync("order", stale) == "1", "the standby has the key");
         await RequireRefusedAsync(standby, primary);
         await standby.UpgradeAsync();
 

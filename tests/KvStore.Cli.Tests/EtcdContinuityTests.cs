@@ -86,7 +86,9 @@ public sealed class EtcdContinuityTests
         await new Lease.LeaseClient(channel).LeaseGrantAsync(new() { ID = Holder, TTL = Ttl });
         await new KV.KVClient(channel).PutAsync(new() { Key = Bytes("leased"), Lease = Holder });
         await sites.FollowAsync(sites.B);
-        var keys = await standby.Keyspace("etcd").ScanAsync(Client.KvRange.All).ToListAsync();
+        var keys = await standby.Keyspace("etcd")
+            .ScanAsync(Client.KvRange.All, new Client.KvScanOptions { Consistency = Client.KvConsistency.Stale })
+            .ToListAsync();
 
         await sites.StopCommandsAsync();
         await standby.Cluster.Standby.ReplicateAsync("etcd", (await standby.Cluster.Standby.GetRoleAsync()).Fence,

@@ -39,7 +39,8 @@ public sealed class LateKeyspaceTests : IDisposable
         source.OldMap = null;
         await CatchUpAsync();
 
-        Assert.Equal("value", (await TwoSites.RunAsync(sites.B, "get", "key", "--keyspace", "late")).Trim());
+        Assert.Equal("value",
+            (await TwoSites.RunAsync(sites.B, "get", "key", "--keyspace", "late", "--consistency", "stale")).Trim());
 
         // The primary's drop waits for the backup.
         var drop = primary.Keyspaces.DropAsync("late");
@@ -47,7 +48,7 @@ public sealed class LateKeyspaceTests : IDisposable
         await drop;
         await primary.Keyspaces.CreateAsync("late");
         await CatchUpAsync();
-        Assert.Null(await standby.Keyspace("late").GetAsync("key"));
+        Assert.Null(await standby.Keyspace("late").GetAsync("key", TwoSites.Stale));
 
         Task CatchUpAsync()
         {

@@ -30,6 +30,9 @@ public sealed class PlaceCommandTests
         await cluster.Client.Keyspace("orders").PutAsync("a", "2");
 
         await PlaceAsync("--leader-region us --survive region --wait");
+        var weakening =
+            await CliRun.OfAsync(["keyspace", "place", "orders", "--leader-region", "eu"], cluster.Endpoints[0]);
+        Assert.Contains("has --survive region, which this command would drop", weakening.Error);
         await cluster.Nodes[1].StopAsync();
         Assert.Contains("the placement policy of 'orders' is not met",
             (await CliRun.OfAsync(["cluster", "status"], cluster.Endpoints[0])).Error);

@@ -145,7 +145,8 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
         bucket.Refusal = null;
         await _primary.PutAsync("later", "1");
 
-        await Patiently.UntilAsync(async () => await _standby.GetAsync("later") is not null, "the write arrives");
+        await Patiently.UntilAsync(async () => await _standby.GetAsync("later", TwoSites.Stale) is not null,
+            "the write arrives");
         await StopAsync();
     }
 

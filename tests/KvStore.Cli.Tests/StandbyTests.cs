@@ -51,7 +51,8 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await Patiently.UntilAsync(async () => (await copy.Cluster.MapAsync()).Role?.AppliedUntil is not null,
             "the full backup is loaded");
         Assert.All(await copy.Indexes.ListAsync(), index => Assert.Equal(KvIndexState.Ready, index.State));
-        Assert.Equal(1, await copy.Indexes.CountAsync("user/", "email", new() { Equal = ["ada"] }));
+        Assert.Equal(1, await copy.Indexes.CountAsync("user/", "email",
+            new() { Equal = ["ada"], Consistency = KvConsistency.Stale }));
 
         await source.Indexes.DropAsync("user/", "dropped");
         await source.Keyspaces.DropAsync("orders");
@@ -143,7 +144,7 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
             new ConnectedChanges(copy, TimeProvider.System, notices));
         var written = 0;
         await FollowUntilAsync(position => position is { IsConsistent: true });
-        var kept = (await copy.GetAsync("kept"))!.Value.ModRevision;
+        var kept = (await copy.GetAsync("kept", TwoSites.Stale))!.Value.ModRevision;
 
         var migrations = source.Cluster.Migrations;
         var migration = await migrations.BeginAsync("etcd", "old", baseRevision: 2);
@@ -154,8 +155,8 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         using var http = new HttpClient { BaseAddress = new Uri(_standby.Endpoints[0]) };
         Assert.Equal(HttpStatusCode.OK, (await GetAsync("default/keys/kept")).StatusCode);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await GetAsync("etcd/keys/moved")).StatusCode);
-        foreach (var (path, json) in new[] { ("range", """{"key":"YQ=="}"""),
-            ("txn", """{"success":[{"request_range":{"key":"YQ=="}},{"request_range":{"key":"Yg=="}}]}""") })
+        foreach (var (path, json) in new[] { ("range", """{"key":"YQ==","serializable":true}"""),
+            ("txn", """{"success":[{"request_range":{"key":"YQ==","serializable":true}}]}""") })
         {
             using var body = new StringContent(json, null, "application/json");
             using var etcd = await http.PostAsync(new Uri($"/v3/kv/{path}", UriKind.Relative), body);
@@ -170,7 +171,7 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         Assert.NotNull(await copy.Keyspace("etcd").GetAsync("moved"));
 
         Task<HttpResponseMessage> GetAsync(string path) =>
-            http.GetAsync(new Uri($"/v1/keyspaces/{path}", UriKind.Relative));
+            http.GetAsync(new Uri($"/v1/keyspaces/{path}?consistency=stale", UriKind.Relative));
 
         // Each step has a new follower, which looks for a gap at once.
         Task FollowUntilAsync(Func<StandbyPosition?, bool> isReached) => Patiently.UntilAsync(async () =>
@@ -193,8 +194,6 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await AssertRefusedAsync(() => copy.Indexes.BeginCreateAsync(new("user/", "other", new KvIndexField("/a"))));
         await AssertRefusedAsync(() => copy.Transaction().AcrossRanges()
             .Then(KvOperation.Put("a/1", ""), KvOperation.Put("z/1", "")).CommitAsync().AsTask());
-        Assert.True((await copy.Transaction().AcrossRanges()
-            .Then(KvOperation.Get("a/1"), KvOperation.Get("z/1")).CommitAsync()).Succeeded);
         using var http = new HttpClient { BaseAddress = new Uri(_standby.Endpoints[0]) };
         using var body = new StringContent("""{"key":"YQ==","value":"YQ=="}""", null, "application/json");
         using var etcd = await http.PostAsync(new Uri("/v3/kv/put", UriKind.Relative), body);

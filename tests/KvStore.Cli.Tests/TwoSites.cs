@@ -9,6 +9,9 @@ internal sealed class TwoSites : IAsyncDisposable
     private readonly List<Task> _commands = [];
     private CancellationTokenSource _stop = new();
 
+    /// <summary>The only kind of read that a standby serves.</summary>
+    public static KvReadOptions Stale { get; } = new() { Consistency = KvConsistency.Stale };
+
     public SingleNode A { get; } = new();
 
     public SingleNode B { get; } = new();

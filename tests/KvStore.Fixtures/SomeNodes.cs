@@ -57,6 +57,9 @@ public sealed class SomeNodes : IAsyncDisposable
         await server!.DisposeAsync();
     }
 
+    /// <summary>Starts one node again, after <see cref="EndAsync"/> has stopped it.</summary>
+    public async Task RestartAsync(ulong id) => _servers.Add(id, await SingleNode.StartAsync(_homes[id - 1].Options));
+
     /// <summary>Starts all nodes again, after <see cref="EndAsync"/> has stopped each of them.</summary>
     public async Task RestartAsync()
     {

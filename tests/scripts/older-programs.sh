@@ -149,7 +149,8 @@ require_running
 ! grep "gap" backup.log || fail "the backup has a gap"
 stop_programs
 
-# The standby has followed the backup up to the last job, so the backup has every write.
+# The standby has followed the backup up to the last job, so the backup has every write. It must be open for an export.
+quietly ctl standby promote backups --trial --yes --endpoints "$standby"
 start_node restored "$restored"
 quietly ctl restore backups --endpoints "$restored"
 content_of "$primary" >primary.content

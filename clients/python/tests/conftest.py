@@ -24,6 +24,12 @@ def kv(url: str) -> Iterator[kvstore.Client]:
 
 
 @pytest.fixture
+def only_own_requests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keeps a new client from asking for its cluster, which would use up the responses of a scripted server."""
+    monkeypatch.setattr("kvstore._discovery.Discovery.must_choose", lambda *_: False)
+
+
+@pytest.fixture
 def name() -> str:
     return uuid.uuid4().hex
 

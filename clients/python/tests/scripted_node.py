@@ -105,7 +105,12 @@ class ScriptedNode:
             while True:
                 request = Message.parse(await reader.readuntil(b"\r\n\r\n"), b"")
                 request.body = await reader.readexactly(int(request.headers.get("content-length", 0)))
-                self.arrivals.put_nowait(Exchange(request, writer, has_ended))
+                exchange = Exchange(request, writer, has_ended)
+                # A client asks for the cluster's id before its first write, which the scripts need not expect.
+                if request.target.endswith("/v1/nodes"):
+                    exchange.respond(b"{}")
+                else:
+                    self.arrivals.put_nowait(exchange)
         has_ended.set()
 
 

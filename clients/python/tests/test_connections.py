@@ -166,6 +166,7 @@ def test_requests_that_wait_for_a_sign_in_keep_their_deadlines(refusing: str, cl
     assert clock[0] < 10
 
 
+@pytest.mark.usefixtures("only_own_requests")
 def test_a_write_is_not_repeated_after_a_long_pause(clock: list[float]) -> None:
     requests = []
 

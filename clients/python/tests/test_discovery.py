@@ -1,11 +1,14 @@
 import asyncio
 import json
-from contextlib import AsyncExitStack
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass
 from functools import partial
 
 import pytest
 
 from kvstore import KvError, aio
+from scripted_node import Message
 
 REFUSAL = {
     "code": "FAILED_PRECONDITION",
@@ -50,59 +53,90 @@ def test_a_client_fails_over_to_the_nodes_that_it_has_discovered(is_listed: bool
     asyncio.run(main())
 
 
-@pytest.mark.parametrize(("generation", "warnings"), [("", 1), ("KvStore-Generation: -1\r\n", 0)])
-def test_a_client_warns_of_an_endpoint_of_another_cluster_unless_it_is_a_standby(
-    generation: str, warnings: int, caplog: pytest.LogCaptureFixture
-) -> None:
-    addresses = list[str]()
+@dataclass
+class Site:
+    """A cluster of one node, which checks the id and the generation of each request as a real one does."""
 
-    async def answer(node: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        request, own = await reader.readuntil(b"\r\n\r\n"), ["aa", "bb"][node]
-        start = "200 -\r\n"
-        body = json.dumps({"clusterId": own, "nodes": [{"address": addresses[node]}], "count": 0})
-        is_standby = node == 1 and generation
-        if is_standby or (b"KvStore-Cluster-Id" in request and f"KvStore-Cluster-Id: {own}".encode() not in request):
-            start = f"409 -\r\nKvStore-Other-Cluster: 1\r\n{generation}Content-Type: application/problem+json\r\n"
-            body = json.dumps(REFUSAL)
-        writer.write(f"HTTP/1.1 {start}KvStore-Cluster-Id: {own}\r\nConnection: close\r\n\r\n{body}".encode())
+    cluster: str
+    generation: int = 0
+    predecessor: str = ""
+    is_down: bool = False
+    deletions: int = 0
+
+    async def answer(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        request = Message.parse(await reader.readuntil(b"\r\n\r\n"), b"")
+        if self.is_down:
+            return writer.transport.abort()
+        wanted, earliest = request.headers.get("kvstore-cluster-id"), request.headers.get("kvstore-generation")
+        marks = f"KvStore-Cluster-Id: {self.cluster}\r\nKvStore-Generation: {self.generation}\r\n"
+        status, body = 200, {"clusterId": self.cluster, "nodes": [{"address": "kv:1"}], "deleted": 1}
+        if wanted not in (None, self.cluster) or (earliest and self.generation < int(earliest)):
+            successor = f"KvStore-Successor: {self.cluster}\r\n" if wanted == self.predecessor else ""
+            status, marks = 409, f"{marks}{successor}KvStore-Other-Cluster: 1\r\n"
+        elif request.method == "DELETE":
+            self.deletions += 1
+        writer.write(f"HTTP/1.1 {status} -\r\n{marks}Connection: close\r\n\r\n{json.dumps(body)}".encode())
         writer.close()
 
-    async def main() -> None:
-        async with AsyncExitStack() as stack:
-            for node in range(2):
-                server = await asyncio.start_server(partial(answer, node), "127.0.0.1", 0)
-                await stack.enter_async_context(server)
-                addresses.append(f"127.0.0.1:{server.sockets[0].getsockname()[1]}")
-            kv = await stack.enter_async_context(aio.Client(",".join(addresses), spread=True, attempt_timeout=30))
-            await kv.count()
-            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
 
-    asyncio.run(main())
-    assert caplog.text.count("different clusters share no data") == warnings
+@asynccontextmanager
+async def client_of(*sites: Site, timeout: float = 60) -> AsyncIterator[aio.Client]:
+    async with AsyncExitStack() as stack:
+        servers = [await asyncio.start_server(site.answer, "127.0.0.1", 0) for site in sites]
+        for server in servers:
+            await stack.enter_async_context(server)
+        urls = [f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}" for server in servers]
+        yield await stack.enter_async_context(aio.Client(urls, timeout=timeout, attempt_timeout=30, batching=False))
 
 
-def test_a_list_of_urls_accepts_another_cluster_and_stays_with_the_node_that_has_answered() -> None:
-    clusters, urls = ["aa", "aa"], list[str]()
+@pytest.fixture
+def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kvstore._discovery._OTHER_SITE_WAIT", 60)
 
-    async def answer(node: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        is_refused = b"KvStore-Cluster-Id: aa" in await reader.readuntil(b"\r\n\r\n") and clusters[node] != "aa"
-        start = "409 -\r\nKvStore-Other-Cluster: 1" if is_refused else "200 -"
-        head = f"HTTP/1.1 {start}\r\nKvStore-Cluster-Id: {clusters[node]}\r\nConnection: close\r\n\r\n"
-        writer.write((head + json.dumps({"count": node})).encode())
-        writer.close()
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize(("generation", "predecessor"), [(1, "old"), (1, ""), (-1, ""), (-2, "")])
+def test_the_first_writes_all_reach_the_latest_open_site(step: int, generation: int, predecessor: str) -> None:
+    old, other = Site("old"), Site("other", generation, predecessor)
 
     async def main() -> None:
-        async with AsyncExitStack() as stack:
-            for node in range(2):
-                server = await asyncio.start_server(partial(answer, node), "127.0.0.1", 0)
-                await stack.enter_async_context(server)
-                urls.append(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
-            kv = await stack.enter_async_context(aio.Client(urls, attempt_timeout=30))
-            await kv.count()
-            clusters[0] = "bb"
-            assert await kv.count() == 0
+        async with client_of(*[old, other][::step]) as kv:
+            await asyncio.gather(*(kv.delete(f"key/{number}") for number in range(5)))
 
     asyncio.run(main())
+    assert (old.deletions, other.deletions) == ((0, 5) if generation > 0 else (5, 0))
+
+
+@pytest.mark.usefixtures("patient")
+def test_a_new_client_refuses_unrelated_clusters_until_only_one_answers() -> None:
+    first, second = Site("aa"), Site("bb")
+
+    async def main() -> None:
+        async with client_of(first, second) as kv:
+            with pytest.raises(KvError, match="different clusters"):
+                await kv.delete("key")
+            first.is_down = True
+            await kv.delete("key")
+
+    asyncio.run(main())
+    assert (first.deletions, second.deletions) == (0, 1)
+
+
+@pytest.mark.parametrize("generation", [0, -2])
+def test_a_client_fails_over_neither_to_an_unrelated_cluster_nor_to_a_trial(generation: int) -> None:
+    own, other = Site("aa"), Site("bb", generation, is_down=True)
+
+    async def main() -> None:
+        async with client_of(own, other, timeout=3) as kv:
+            if generation == 0:
+                await kv.delete("key")
+            own.is_down, other.is_down = True, False
+            with pytest.raises(KvError):
+                await kv.delete("key")
+
+    asyncio.run(main())
+    assert other.deletions == 0
 
 
 @pytest.mark.parametrize("is_response_lost", [False, True])

@@ -11,6 +11,8 @@ import pytest
 
 from kvstore import KvError, aio
 
+pytestmark = pytest.mark.usefixtures("only_own_requests")
+
 Answer = Callable[[int, bytes], Awaitable[str]]
 """Returns the response of the server with this number to a request."""
 

@@ -14,6 +14,8 @@ import pytest
 
 from kvstore import KvError, aio
 
+pytestmark = pytest.mark.usefixtures("only_own_requests")
+
 COUNT = b'HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{"count":7}'
 EMPTY_ERROR = b"HTTP/1.1 500 -\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 REFUSALS = json.loads((Path(__file__).parents[3] / "tests/clients/refusals.json").read_bytes())["rows"]

@@ -172,9 +172,12 @@ export class Client implements AsyncDisposable {
     return (await this.#transport.json<{ count: number }>(call)).count;
   }
 
-  /** Returns an index of the JSON values under the prefix, without contacting the cluster. */
-  index(prefix: Bytes, name: string): Index {
-    return new Index(this.#transport, prefix, name);
+  /**
+   * Returns an index of the JSON values under the prefix, without contacting the cluster. A standby serves its queries
+   * only with the consistency "stale". A primary serves every level linearizably.
+   */
+  index(prefix: Bytes, name: string, { consistency }: Pick<ReadOptions, "consistency"> = {}): Index {
+    return new Index(this.#transport, prefix, name, consistency);
   }
 
   /** Lists the indexes whose prefix starts with this one, and whose records the caller may read. */

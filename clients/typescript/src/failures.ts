@@ -109,6 +109,12 @@ export function successorError(): KvError {
   return new KvError({ code: "FAILED_PRECONDITION", reason: "OTHER_CLUSTER", detail });
 }
 
+export function unrelatedClustersError(): KvError {
+  const detail = "The endpoints belong to different clusters, which share no data. List only the nodes of one cluster "
+    + "and of its standby. To find the cause, run kvctl doctor with the same endpoints.";
+  return new KvError({ code: "FAILED_PRECONDITION", reason: "OTHER_CLUSTER", detail });
+}
+
 export function backlogError(): KvError {
   const detail = "The write was not sent, because too many earlier writes of this client are waiting. "
     + "Start fewer at once.";

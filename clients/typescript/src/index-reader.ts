@@ -54,9 +54,10 @@ export class IndexReader {
   readonly #scope: QueryScope | undefined;
 
   /** @internal */
-  constructor(transport: Transport, prefix: Bytes, name: string, scope?: QueryScope) {
+  constructor(transport: Transport, prefix: Bytes, name: string, scope?: QueryScope, consistency?: string) {
+    const { path, query } = indexCall(transport, prefix, name);
     this.#transport = transport;
-    this.#call = indexCall(transport, prefix, name);
+    this.#call = { path, query: { ...query, consistency } };
     this.#scope = scope;
   }
 

@@ -100,8 +100,8 @@ export class Index extends IndexReader {
   readonly #prefix: Bytes;
 
   /** @internal */
-  constructor(transport: Transport, prefix: Bytes, name: string) {
-    super(transport, prefix, name);
+  constructor(transport: Transport, prefix: Bytes, name: string, consistency?: string) {
+    super(transport, prefix, name, undefined, consistency);
     this.#transport = transport;
     this.#prefix = copy(prefix);
     this.#call = indexCall(transport, prefix, name);

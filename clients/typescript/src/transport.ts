@@ -3,7 +3,7 @@ import { BatchRefusal } from "./batching/batch.js";
 import { Batcher, batchesByDefault } from "./batching/batcher.js";
 import { toText } from "./bytes.js";
 import type { Connector, HttpRequest, Reply, Sender } from "./connector.js";
-import { Discovery, type NodesJson } from "./discovery.js";
+import { Discovery } from "./discovery.js";
 import { Endpoints, type Endpoint } from "./endpoints.js";
 import { KvError } from "./error.js";
 import {
@@ -90,8 +90,8 @@ export class Transport {
     // An application's fetch can be a mock or a proxy, which expects only the given endpoints.
     this.#discovery = new Discovery(this.endpoints, !!node && options.spread !== false, async endpoint => {
       // A slow first lookup would make a new node appear unreachable.
-      await this.#connector.prefetch?.(endpoint);
-      return await this.json<NodesJson | undefined>({ method: "GET", path: "nodes", endpoint });
+      if (endpoint) await this.#connector.prefetch?.(endpoint);
+      return await this.send({ method: "GET", path: "nodes", endpoint }, reply => reply);
     });
     // A busy node hashes passwords slowly, and a second attempt would add to its load.
     const signIn = { method: "POST", path: "tokens", attemptTimeoutMs: Math.max(timeoutMs / 2, attemptTimeoutMs) };
@@ -191,6 +191,7 @@ export class Transport {
     const signIn = call.path === "tokens" ? undefined : this.#signIn;
     const deadline = dueAt + waitMs;
     const attemptMs = call.attemptTimeoutMs ?? this.#options.attemptTimeoutMs ?? 5000;
+    if (this.#mustChooseCluster(call)) await this.#discovery.chooseCluster(dueAt, signal);
     const attempts = new Attempts(!!call.isWrite);
     let takeovers = call.takeovers ?? this.takeovers;
     let wasSent = false;
@@ -261,6 +262,13 @@ export class Transport {
     }
   }
 
+  #mustChooseCluster(call: Call): boolean {
+    const { isChoosing, lacksCluster } = this.#discovery;
+    if (!(isChoosing || lacksCluster) || call.path === "nodes" || call.path === "tokens") return false;
+    // The mock of a single endpoint expects only the application's requests.
+    return isChoosing || mayWriteWith(call) && !!this.#node?.usesSockets;
+  }
+
   /** Lets the current node forward the calls of a leader at which an attempt has failed. */
   #avoidLeader(leader: Endpoint, { code, status }: KvError): void {
     const wasInUse = this.#leaders.suspend(leader);
@@ -309,7 +317,7 @@ export class Transport {
           if (!error?.isTransient) this.endpoints.markWorking(endpoint);
           if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
           else return reject(error);
-          this.#discovery.refreshIfDue(endpoint, this.warn);
+          if (call.path !== "nodes" && call.path !== "tokens") this.#discovery.refreshIfDue(endpoint, this.warn);
         } catch (cause) {
           fail(cause);
         }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Client, KvError } from "@kvstore/client";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createCertificate } from "./certificate.js";
-import { FakeNode, listen } from "./fake-node.js";
+import { FakeNode, listen, withoutDiscovery } from "./fake-node.js";
 
 const options = { attemptTimeoutMs: 60_000, logger: { warn: () => undefined } };
 const until = (isDone: () => unknown) => vi.waitUntil(isDone, { timeout: 30_000 });
@@ -53,22 +53,28 @@ test("a client leaves an address that another cluster has taken over", async () 
   expect(await kv.count()).toBe(1);
 });
 
-test("a client warns when its endpoints belong to different clusters", async () => {
+test("a new client refuses endpoints of unrelated clusters", async () => {
   const [first, second] = await Promise.all([1, 2].map(FakeNode.start));
-  [first.listed, second.listed, second.clusterId] = [[first], [second], "bb"];
-  const warnings: string[] = [];
-  const logger = { warn: (message: string) => void warnings.push(message) };
-  await new Client(`${first.address},${second.address}`, { ...options, logger, spread: true }).count();
-  await until(() => warnings.length);
-  expect(warnings).toEqual([expect.stringContaining("different clusters share no data")]);
+  second.clusterId = "bb";
+  await expect(new Client([first.address, second.address], options).delete("key"))
+    .rejects.toThrow("different clusters");
+  expect([...first.requests, ...second.requests].filter(each => each.method === "DELETE")).toEqual([]);
 });
 
-test("a list of URLs accepts another cluster, and stays with the node that has answered", async () => {
+test("the first writes avoid an old primary that is still open", async () => {
+  const [old, promoted] = await Promise.all([1, 2].map(FakeNode.start));
+  [promoted.clusterId, promoted.predecessor, promoted.generation] = ["bb", "aa", 1];
+  const kv = new Client([old.address, promoted.address], { ...options, batching: false });
+  expect(await Promise.all(["a", "b", "c"].map(key => kv.delete(key)))).toEqual([true, true, true]);
+  expect(promoted.requests.filter(each => each.method === "DELETE")).toHaveLength(3);
+});
+
+test("a list of URLs stays with its first cluster", async () => {
   const [first, second] = await Promise.all([1, 2].map(FakeNode.start));
   const kv = new Client([first.address, second.address], options);
   await kv.count();
   first.clusterId = "bb";
-  expect([await kv.count(), second.requests.length]).toEqual([1, 0]);
+  expect(await kv.count()).toBe(2);
 });
 
 test("a client leaves a read-only cluster, and follows its successor", async () => {
@@ -92,8 +98,9 @@ test("a write with an unknown outcome is not repeated on the successor", async (
 
 test("the refusal of a standby leaves the outcome of an earlier attempt unknown", async () => {
   const [lost, standby] = await Promise.all([1, 2].map(FakeNode.start));
-  lost.isDown = standby.isStandby = true;
   const kv = new Client([lost.address, standby.address], options);
+  await kv.count();
+  lost.isDown = standby.isStandby = true;
   await expect(kv.delete("key")).rejects.toMatchObject({ reason: "STANDBY", outcomeUnknown: true });
 });
 
@@ -131,7 +138,8 @@ test("a client does not bypass a load balancer", async () => {
 
 test("a write that the loss of its lock aborts has an unknown outcome", async () => {
   const lock = new AbortController();
-  const address = await listen(createServer(() => lock.abort(new KvError({ code: "LEASE_NOT_FOUND", detail: "" }))));
+  const lose = () => lock.abort(new KvError({ code: "LEASE_NOT_FOUND", detail: "" }));
+  const address = await listen(createServer(withoutDiscovery(lose)));
   const put = () => new Client(address, options).put("key", "", { signal: lock.signal });
   await expect(put()).rejects.toMatchObject({ code: "LEASE_NOT_FOUND", outcomeUnknown: true });
   await expect(put()).rejects.toMatchObject({ code: "LEASE_NOT_FOUND", outcomeUnknown: false });

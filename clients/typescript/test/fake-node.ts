@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type Server } from "node:http";
+import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
 
@@ -10,6 +10,11 @@ export async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+/** Answers a new client's request for the nodes, so that a handler gets only the requests of the test. */
+export function withoutDiscovery(handler: RequestListener): RequestListener {
+  return (request, response) => void (request.url === "/v1/nodes" ? response.end("{}") : handler(request, response));
+}
+
 /** Lists nodes and checks the cluster's id as a node does. It answers each other request with a count. */
 export class FakeNode {
   address = "";
@@ -18,6 +23,7 @@ export class FakeNode {
   isDown = false;
   /** The id of the cluster that this one has taken over from. */
   predecessor: string | undefined;
+  generation = 0;
   isStandby = false;
   readonly requests: IncomingMessage[] = [];
 
@@ -29,6 +35,7 @@ export class FakeNode {
       node.requests.push(request);
       if (node.isDown) return request.socket.destroy();
       response.setHeader("KvStore-Cluster-Id", node.clusterId);
+      response.setHeader("KvStore-Generation", node.generation);
       if ((request.headers["kvstore-cluster-id"] ?? node.clusterId) !== node.clusterId) {
         const detail = "this node belongs to another cluster, not the one that the request names";
         if (request.headers["kvstore-cluster-id"] === node.predecessor)

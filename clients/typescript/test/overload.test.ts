@@ -41,6 +41,7 @@ function connect(answers: Answer[][], options: ClientOptions = {}):
   const keys = new Set<string>();
   const [asked, start] = [[] as { node: number; second: number }[], performance.now()];
   const fetch = async (url: string, { headers }: { headers: Record<string, string> }) => {
+    if (url.endsWith("/v1/nodes")) return reusable(200, "{}");
     keys.add(headers["Idempotency-Key"]);
     const node = Number(new URL(url).port) - 1;
     asked.push({ node, second: Math.floor((performance.now() - start) / 1000) });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
 import { Client, type KvError } from "@kvstore/client";
 import { expect, onTestFinished, test } from "vitest";
-import { listen } from "./fake-node.js";
+import { listen, withoutDiscovery } from "./fake-node.js";
 
 type Answer = (response: ServerResponse) => unknown;
 interface Row { code: string; reason?: string; provesNotApplied: boolean }
@@ -17,7 +17,7 @@ const refusal = (status: number, members: object): Answer => response => respons
 
 /** Returns the error of a write whose attempts get these answers. */
 async function errorOfWrite(...answers: Answer[]): Promise<KvError> {
-  const address = await listen(createServer((_, response) => void answers.shift()?.(response)));
+  const address = await listen(createServer(withoutDiscovery((_, response) => void answers.shift()?.(response))));
   const kv = new Client(`http://${address}`,
     { spread: false, timeoutMs: 60_000, attemptTimeoutMs: 60_000, logger: { warn: () => undefined } });
   onTestFinished(() => kv.close());

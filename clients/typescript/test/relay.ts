@@ -81,6 +81,7 @@ export class Relay {
 
     const isBatch = url.endsWith("/batch");
     const visit = { headers, body, items: isBatch ? headsOf(body) : [], response, forward };
+    if (url.endsWith("/v1/nodes")) return void await pass(visit);
     (isBatch ? this.batches : this.singles).push(visit);
     await (isBatch ? this.onBatch : this.onSingle)(visit);
   }

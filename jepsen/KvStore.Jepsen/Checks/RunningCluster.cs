@@ -25,9 +25,9 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
 
     public async Task<(string Description, CheckPlan Plan)> PrepareAsync(CancellationToken cancellationToken)
     {
-        await using var client = await KvClient.ConnectAsync([target.Endpoints], AdminOptions(), cancellationToken);
         await EndpointSurvey.RequireOneClusterAsync(Endpoints(),
             (endpoint, timeout) => WritableClusterAtAsync(endpoint, timeout, cancellationToken));
+        await using var client = await KvClient.ConnectAsync([target.Endpoints], AdminOptions(), cancellationToken);
         try
         {
             await CreateKeyspaceAsync(client, cancellationToken);
@@ -107,7 +107,7 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
             await using var client = KvClient.Create([endpoint],
                 WithCredentials(new KvClientOptions { Timeout = timeout, ConnectTimeout = timeout }));
             var map = await client.Cluster.MapAsync(cancellationToken);
-            return map.Role is null or { Kind: KvClusterRoleKind.Primary } ? map.ClusterId : null;
+            return map.Role is null or { Kind: KvClusterRoleKind.Primary, IsTrial: false } ? map.ClusterId : null;
         }
         catch (KvException)
         {

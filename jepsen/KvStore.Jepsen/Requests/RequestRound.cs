@@ -96,7 +96,7 @@ internal sealed class RequestRound(ProcessCluster cluster, Sender sender, List<A
         var state = await ClusterState.ReadAsync(CallAsNodeAsync);
         foreach (var call in Plan(choices, CallsInTurnMin, time).SelectMany(sequence => sequence))
         {
-            // The cluster may be unable to serve the reads, as it is while a standby is loaded.
+            // The cluster may be unable to serve the reads, as a standby is.
             if (state is null) return;
             // If an earlier call may explain the changes, the request must cause changes again when it is repeated.
             var attemptsLeft = _clock.Elapsed < _settledAt ? 2 : 1;

@@ -3,6 +3,7 @@ using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
+using KvStore.Client.Standby;
 using KvStore.Client.Transactions;
 using KvStore.Client.Users;
 
@@ -22,6 +23,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     };
 
     public IKvHistory History => _client.Cluster.History;
+
+    public IKvStandby Role => _client.Cluster.Standby;
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) =>
         _client.Cluster.MapAsync(cancellationToken);
@@ -54,8 +57,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
             return new BackupLease(lease.ToString(), (long)status.TimeToLive.TotalMilliseconds,
                 (long)status.Remaining.TotalMilliseconds, Ambient.Time.GetUtcNow());
         }
-        catch (KvLeaseNotFoundException)
+        catch (KvException e) when (e is KvLeaseNotFoundException or { Reason: KvErrorReason.Standby })
         {
+            // A standby reports its role for a lease that it lacks.
             return null;
         }
     }

@@ -2,6 +2,7 @@ using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Locks;
+using KvStore.Client.Standby;
 using KvStore.Client.Users;
 
 namespace KvStore.Backup.Clusters;
@@ -10,6 +11,9 @@ namespace KvStore.Backup.Clusters;
 internal interface IBackupCluster
 {
     IKvHistory History { get; }
+
+    /// <summary>The calls that read and change the cluster's role.</summary>
+    IKvStandby Role { get; }
 
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken);
 

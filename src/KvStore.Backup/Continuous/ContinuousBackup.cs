@@ -81,7 +81,10 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
             await CloseAsync().ConfigureAwait(false);
         }
         var log = _log ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
-        await PromotionMarker.RequireNoneAsync(storage, log.Last.ClusterId, cancellationToken).ConfigureAwait(false);
+        if (await PromotionMarker.FindAsync(storage, log.Last.ClusterId, cancellationToken).ConfigureAwait(false)
+            is { } promotion)
+            throw await promotion.CloseSourceAsync(cluster.Role, storage, time, notices.Warn, cancellationToken)
+                .ConfigureAwait(false);
         log.HasFullBackup = _monitor.Base is not null;
         try
         {

@@ -1,9 +1,11 @@
 using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Following;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Standby;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Standby;
 
@@ -42,9 +44,20 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         _ => StandbyPosition.Of(role)!,
     };
 
+    /// <exception cref="KvBackupException">The cluster was promoted as a trial.</exception>
+    public static void RequireNoTrial(KvClusterRole role)
+    {
+        if (role.IsTrial)
+            throw new KvBackupException(KvBackupError.Failed, "the cluster was promoted as a trial, so it may have "
+                + "test data and lacks later writes. Nothing was changed. Wipe it, and set up a new standby.");
+    }
+
     /// <returns>The time before which the cluster has all writes of its source.</returns>
     public async Task<DateTimeOffset> RunAsync(KvPromotionOptions options, CancellationToken cancellationToken)
     {
+        if (options.IsTrial)
+            await site.Cluster.RequireAsync(await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false),
+                ClusterFeature.TrialPromotions, cancellationToken).ConfigureAwait(false);
         if (backup is not null) await CheckLocationAsync(backup, options, cancellationToken).ConfigureAwait(false);
         var (started, claim) = (time.GetTimestamp(), default(RoleClaim));
         while (claim is null)
@@ -52,11 +65,7 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
             var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
             if (ResultOf(role) is { } done)
             {
-                if (backup is not null) await RequireSourceAsync(backup, role, cancellationToken).ConfigureAwait(false);
-                RequireSamePoint(done.ToUnixTimeSeconds(), options);
-                if (backup is not null && await WriteMarkerAsync(backup, role.SourceClusterId, done, cancellationToken)
-                    .ConfigureAwait(false) is { } rival)
-                    throw rival;
+                await RepeatAsync(role, done, options, cancellationToken).ConfigureAwait(false);
                 return done;
             }
             var read = RequirePromotable(role);
@@ -78,14 +87,32 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
                 + "been promoted. Repeat it with the location as soon as you can, to check that.");
         else if (claim.Position!.Stage != StandbyStage.Final)
             await CatchUpAsync(claim, backup, options, cancellationToken).ConfigureAwait(false);
-        return await FinishAsync(claim, closed: null, cancellationToken).ConfigureAwait(false);
+        return await FinishAsync(claim, closed: null, options, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Checks that a finished promotion was the same one, and writes its marker if it had none.</summary>
+    private async Task RepeatAsync(KvClusterRole role, DateTimeOffset point, KvPromotionOptions options,
+        CancellationToken cancellationToken)
+    {
+        if (!options.IsTrial) RequireNoTrial(role);
+        else if (!role.IsTrial)
+            throw new KvBackupException(KvBackupError.Failed, "the cluster has already replaced its primary, so it "
+                + "cannot be a trial. Nothing was changed. Give only the endpoints of the standby to promote.");
+
+        if (backup is not null) await RequireSourceAsync(backup, role, cancellationToken).ConfigureAwait(false);
+        RequireSamePoint(point.ToUnixTimeSeconds(), options);
+        if (backup is not null && !options.IsTrial
+            && await WriteMarkerAsync(backup, role.PredecessorIds, point, cancellationToken).ConfigureAwait(false)
+                is { } rival)
+            throw rival;
     }
 
     /// <summary>Opens a standby at its current position.</summary>
     /// <param name="claim">The claim of the promotion.</param>
     /// <param name="closed">The role of the primary if a switchover has closed and drained it, or null.</param>
+    /// <param name="options">Whether the promotion is a trial, which has no predecessors and writes no marker.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    public async Task<DateTimeOffset> FinishAsync(RoleClaim claim, KvClusterRole? closed,
+    public async Task<DateTimeOffset> FinishAsync(RoleClaim claim, KvClusterRole? closed, KvPromotionOptions options,
         CancellationToken cancellationToken)
     {
         var position = await claim.DropObsoleteAsync(claim.Position!, cancellationToken).ConfigureAwait(false);
@@ -95,6 +122,8 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         position = position with { Stage = StandbyStage.Final, ClosedFence = closed?.Fence ?? 0 };
         await claim.ReplaceAsync(position.StoreIn(claim.Role), time, cancellationToken).ConfigureAwait(false);
         var source = claim.Role.SourceClusterId;
+        IReadOnlyList<string> predecessors =
+            options.IsTrial ? [] : [source, .. closed?.PredecessorIds ?? position.Predecessors ?? []];
         var leases = position.Leases.ConvertAll(id => new KvLeaseId(id));
         if (backup is not null)
         {
@@ -107,21 +136,22 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
                 if (closed is null && newest?.Manifest.Started > point.AddSeconds(BackupLagSecondsMax))
                     notices.Warn($"the full backup {newest.Folder.Path} is newer than the recovery point. To get its "
                         + "writes, restore it into a new cluster.");
-                rival = await WriteMarkerAsync(backup, source, point, cancellationToken).ConfigureAwait(false);
+                if (!options.IsTrial)
+                    rival = await WriteMarkerAsync(backup, predecessors, point, cancellationToken)
+                        .ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or KvBackupException)
             {
-                notices.Warn($"{backup.Path} has no marker, so the old primary's backup will not stop: {e.Message}");
+                notices.Warn($"{backup.Path} has no marker, so its backup will not close the old primary: {e.Message}");
             }
             if (rival is not null) throw rival;
         }
         await site.Changes.PrepareRestoreAsync(claim.Role.Fence, position.Revision, leases,
             position.EtcdRevisions ?? [], cancellationToken).ConfigureAwait(false);
-        var predecessors = closed?.PredecessorIds ?? position.Predecessors ?? [];
         await claim.ReplaceAsync(claim.Role with
         {
             Kind = KvClusterRoleKind.Primary, Position = closed is null ? default : claim.Role.Position,
-            PredecessorIds = [source, .. predecessors],
+            PredecessorIds = predecessors,
         }, time, cancellationToken).ConfigureAwait(false);
         try
         {
@@ -148,12 +178,12 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
                 + "Give only the endpoints of the standby to promote, and the location that it follows.");
     }
 
-    private async Task<KvBackupException?> WriteMarkerAsync(FollowedBackup location, string source,
+    private async Task<KvBackupException?> WriteMarkerAsync(FollowedBackup location, IReadOnlyList<string> replaced,
         DateTimeOffset point, CancellationToken cancellationToken)
     {
         var own = (await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterId;
-        return await new PromotionMarker(source, own, point).WriteAsync(location.Storage, cancellationToken)
-            .ConfigureAwait(false);
+        var marker = new PromotionMarker(replaced[0], own, point) { Generation = replaced.Count };
+        return await marker.WriteAsync(location.Storage, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Makes the checks that need the location, while the follower still runs.</summary>
@@ -161,9 +191,12 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
         CancellationToken cancellationToken)
     {
         var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
-        if (StandbyPosition.Of(role) is not { Stage: StandbyStage.Following } position) return;
-        await PromotionMarker.RequireNoOtherAsync(location.Storage, role.SourceClusterId, cancellationToken)
-            .ConfigureAwait(false);
+        var position = StandbyPosition.Of(role);
+        // A trial must not finish a real promotion whose marker has already closed the primary.
+        if (position?.Stage == StandbyStage.Following || options.IsTrial)
+            await PromotionMarker.RequireNoOtherAsync(location.Storage, role.SourceClusterId, cancellationToken)
+                .ConfigureAwait(false);
+        if (position is not { Stage: StandbyStage.Following }) return;
         // Catching up cannot be undone, so a mistyped time must not cost a delayed standby its delay.
         if (!position.IsDelayed || options.RecoveryPoint is not { } point) return;
         var end = await ListEndAsync(location, position, cancellationToken).ConfigureAwait(false);
@@ -205,8 +238,7 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
             var (applied, last) = (claim.Position!.Applied, applier.Last!);
             if (applied >= limit)
             {
-                notices.Warn($"the cluster gives up the writes from {RecoveryPoints.Format(applied)} on. If the old "
-                    + "primary still runs, close it (kvctl standby close).");
+                notices.Warn($"the cluster gives up the writes from {RecoveryPoints.Format(applied)} on");
                 return;
             }
             var unreached =
@@ -214,7 +246,7 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
             if (unreached is not null || limit != long.MaxValue)
                 throw new KvBackupException(KvBackupError.Failed, $"the log ends at {RecoveryPoints.Format(applied)}, "
                     + (unreached is null ? "before the recovery point" : $"but {unreached}"));
-            WarnOfDoubts(end, last);
+            if (!options.IsTrial) WarnOfDoubts(end, last);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or KvBackupException)
         {
@@ -259,7 +291,7 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
             notices.Warn($"the stored writes from {RecoveryPoints.Format(last.Until)} to "
                 + $"{RecoveryPoints.Format(last.Latest)} are given up, because not every range is stored that far");
         if ((time.GetUtcNow() - last.Written).TotalSeconds <= BackupLagSecondsMax)
-            notices.Warn($"the old primary was still running at {RecoveryPoints.Format(last.Written)}. Unless it has "
-                + "stopped, both clusters accept writes until you close it (kvctl standby close).");
+            notices.Warn($"the old primary was still running at {RecoveryPoints.Format(last.Written)}. Its backup "
+                + "closes it, and the writes that it accepts until then are lost.");
     }
 }

@@ -2,11 +2,13 @@ using System.Text.Json;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
+using KvStore.Client;
+using KvStore.Client.Standby;
 
 namespace KvStore.Backup.Standby;
 
 /// <summary>
-/// The file with which a promotion tells the continuous backup of the old primary that its cluster has been replaced.
+/// The file with which a promotion tells the continuous backup of the old primary to close its cluster.
 /// It also keeps a second standby from being promoted. The type is persisted, so fields may only be added.
 /// </summary>
 /// <param name="SourceClusterId">The cluster that was replaced.</param>
@@ -15,6 +17,12 @@ namespace KvStore.Backup.Standby;
 internal sealed record PromotionMarker(string SourceClusterId, string SuccessorClusterId, DateTimeOffset RecoveryPoint)
 {
     public const string Name = "promoted.json";
+
+    /// <summary>
+    /// The number of the successor's predecessors, or 0 if it is unknown. A site that is wiped and promoted again has
+    /// the source's id, and only this number tells it from the replaced cluster.
+    /// </summary>
+    public int Generation { get; init; }
 
     /// <summary>Returns the marker if a standby has replaced the cluster.</summary>
     /// <exception cref="KvBackupException">The marker is corrupt.</exception>
@@ -38,15 +46,49 @@ internal sealed record PromotionMarker(string SourceClusterId, string SuccessorC
         }
     }
 
-    /// <exception cref="KvBackupException">A standby has replaced the cluster.</exception>
-    public static async Task RequireNoneAsync(IBackupStorage storage, string clusterId,
-        CancellationToken cancellationToken)
+    /// <summary>Closes the replaced cluster, and returns the error with which its continuous backup stops.</summary>
+    /// <exception cref="KvException">The cluster is unavailable, so the call must be repeated.</exception>
+    public async Task<KvBackupException> CloseSourceAsync(IKvStandby source, IBackupStorage storage, TimeProvider time,
+        Action<string> warn, CancellationToken cancellationToken)
     {
-        if (await FindAsync(storage, clusterId, cancellationToken).ConfigureAwait(false) is { } marker)
-            throw new KvBackupException(KvBackupError.Failed,
-                $"{marker.Describe("this cluster")}. Keep applications away from it (kvctl standby close --successor "
-                + $"{marker.SuccessorClusterId}). If the promotion was only a test, delete {storage.PathOf(Name)} to "
-                + "continue the backup.");
+        var command = $"kvctl standby close --successor {SuccessorClusterId}";
+        string state;
+        try
+        {
+            state = await TryCloseAsync(source, time, cancellationToken).ConfigureAwait(false)
+                ? "It is closed now" : $"If the old primary still runs, close it ({command})";
+        }
+        catch (KvException e) when (e.IsTransient)
+        {
+            warn($"{Describe("this cluster")}, which will be closed as soon as it answers");
+            throw;
+        }
+        catch (KvException e)
+        {
+            state = $"The backup could not close it ({e.Message.TrimEnd('.')}), so run {command} as an administrator";
+        }
+
+        return new(KvBackupError.Failed, $"{Describe("this cluster")}. {state}. To keep it as the primary instead, "
+            + $"stop that standby, delete {storage.PathOf(Name)} and run kvctl standby reopen.");
+    }
+
+    /// <returns>False if the client reaches another cluster than the replaced one, or if that is unknown.</returns>
+    private async Task<bool> TryCloseAsync(IKvStandby source, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var role = await source.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+        // A repeated switchover requires the fence under which it has closed the primary.
+        if (role is { Kind: KvClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 }) return true;
+
+        var isStandby = role.Kind is KvClusterRoleKind.Standby or KvClusterRoleKind.Promoting || role.IsTrial;
+        if (isStandby || role.PredecessorIds.Count >= Generation) return false;
+
+        var closed = role with
+        {
+            Kind = KvClusterRoleKind.ReadOnly, SuccessorClusterId = SuccessorClusterId,
+            Fence = RoleClaim.FenceAfter(role, time), Step = 0,
+        };
+        await source.SetRoleAsync(role, closed, cancellationToken).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>
@@ -80,17 +122,20 @@ internal sealed record PromotionMarker(string SourceClusterId, string SuccessorC
             if (found is null && !await IsListedAsync(storage, cancellationToken).ConfigureAwait(false)) throw;
         }
         if (found is null) return Unreadable(storage);
-        if (found.SourceClusterId == SourceClusterId) return found == this ? null : found.Conflict(storage);
+        if (found.SourceClusterId == SourceClusterId) return IsSamePromotion(found) ? null : found.Conflict(storage);
         await storage.ReplaceAsync(Name, content, cancellationToken).ConfigureAwait(false);
         return null;
     }
+
+    private bool IsSamePromotion(PromotionMarker other) =>
+        (other.SuccessorClusterId, other.RecoveryPoint) == (SuccessorClusterId, RecoveryPoint);
 
     private string Describe(string replaced) => $"the standby {SuccessorClusterId} has replaced {replaced}, with the "
         + $"writes before {RecoveryPoints.Format(RecoveryPoint)}";
 
     private KvBackupException Conflict(IBackupStorage storage) => new(KvBackupError.Failed,
         $"{Describe("the same primary")}, and two promoted standbys accept different writes. Use only that cluster. If "
-        + $"it is lost or was only a test, delete {storage.PathOf(Name)} and repeat the command.");
+        + $"it is lost, delete {storage.PathOf(Name)} and repeat the command.");
 
     private static KvBackupException Unreadable(IBackupStorage storage) => new(KvBackupError.Failed,
         $"{storage.PathOf(Name)} is listed but cannot be read yet, so another standby may have been promoted. Try "

@@ -136,7 +136,7 @@ internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandb
         if (options.Delay == TimeSpan.Zero && stored is { IsDelayed: true })
             throw new KvBackupException(KvBackupError.InvalidArgument,
                 "the standby is delayed on purpose. To give up the delay, run the follower with --delay 1s.");
-        var wanted = role with { Kind = KvClusterRoleKind.Standby };
+        var wanted = role with { Kind = KvClusterRoleKind.Standby, SuccessorClusterId = "" };
         if (stored is not null) wanted = WithOptions(stored).StoreIn(wanted);
         var claim = await RoleClaim.TryTakeAsync(site, role, wanted, time, cancellationToken).ConfigureAwait(false);
         (_owned, _hasStarted) = (claim is null ? null : (claim, new StandbyWriter(claim, time)), true);
@@ -146,12 +146,13 @@ internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandb
     private async Task RequireEmptyAsync(CancellationToken cancellationToken)
     {
         var map = await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var name in map.Ranges.Select(range => range.Keyspace).Distinct())
+        // A wiped primary keeps its id, so its former backup may have closed it. It then refuses ordinary reads.
+        foreach (var range in map.Ranges)
         {
-            var keys = await site.Cluster.CountAsync(name, default, cancellationToken).ConfigureAwait(false);
-            if (keys > 0)
-                throw new KvBackupException(KvBackupError.Failed,
-                    $"the cluster is not empty: keyspace '{name}' has {keys} keys. A standby must be a new cluster.");
+            var parts = site.Cluster.ReadRangeAsync(range, 0, default, cancellationToken);
+            if (await parts.AnyAsync(part => part.Entries.Count > 0, cancellationToken).ConfigureAwait(false))
+                throw new KvBackupException(KvBackupError.Failed, "the cluster is not empty: keyspace "
+                    + $"'{range.Keyspace}' has keys. A standby must be a new cluster.");
         }
         var backups = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
         RequireOtherCluster(backups.Finished.LastOrDefault()?.Manifest.ClusterId, map);

@@ -55,6 +55,7 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
         CancellationToken cancellationToken)
     {
         var (role, own) = await ReadPairAsync(primary, cancellationToken).ConfigureAwait(false);
+        Promotion.RequireNoTrial(role);
         if (Promotion.ResultOf(role) is { } done)
             return StandbyPosition.Of(role) is { ClosedFence: > 0 } ? done
                 : throw Failed("the standby was promoted without a switchover, so it may lack writes. Close the old "
@@ -78,7 +79,7 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
             // Nothing is applied any more, so the primary must have stayed closed since its last writes were.
             var former = await primary.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
             return former.Kind == KvClusterRoleKind.ReadOnly && former.Fence == claim.Position.ClosedFence
-                ? await promotion.FinishAsync(claim, former, cancellationToken).ConfigureAwait(false)
+                ? await promotion.FinishAsync(claim, former, new(), cancellationToken).ConfigureAwait(false)
                 : throw Failed("the primary may have accepted writes since the standby stopped following it. Set up "
                     + "a new standby, or accept their loss with kvctl standby promote.");
         }
@@ -99,7 +100,7 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
             await writer.CopyEtcdLeasesAsync(primary.Cluster, cancellationToken).ConfigureAwait(false);
             var users = await primary.Cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
             await writer.WriteUsersAsync(claim.Position, users, cancellationToken).ConfigureAwait(false);
-            return await promotion.FinishAsync(claim, closed.Role, cancellationToken).ConfigureAwait(false);
+            return await promotion.FinishAsync(claim, closed.Role, new(), cancellationToken).ConfigureAwait(false);
 
             async Task<bool> DrainAsync(ulong fence) => await ApplyAllAsync(claim, applier,
                 await SnapshotAsync(primary, fence, timeout, cancellationToken).ConfigureAwait(false), timeout,

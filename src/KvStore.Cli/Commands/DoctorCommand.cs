@@ -26,7 +26,7 @@ internal static class DoctorCommand
             {
                 ExpectsBackup = parsed.GetValue(expectBackup), ExpectsAllEndpoints = !context.HasDefaultEndpoints,
             };
-            return RunAsync(context with { Warnings = null }, options, token);
+            return RunAsync(context, options, token);
         });
     }
 

@@ -32,6 +32,11 @@ internal static class IndexQueryCommand
         var reverse = new Option<bool>("--reverse") { Description = "Print in descending order" };
         foreach (var option in (Option[])[from, after, through, before, startsWith, limit, keysOnly, count, reverse])
             command.Add(option);
+        var consistency = new Option<KvConsistency>("--consistency")
+        {
+            Description = "A standby serves only stale queries. Default: linearizable", HelpName = "linearizable|stale",
+        };
+        command.Add(consistency);
         command.Validators.Add(result =>
         {
             foreach (var (inclusive, exclusive) in new[] { (from, after), (through, before) })
@@ -46,7 +51,7 @@ internal static class IndexQueryCommand
             {
                 Equal = [.. (parsed.GetValue(values) ?? []).Select(value => (KvKeyPart)value)], ParsesStrings = true,
                 From = Bound(from), After = Bound(after), Through = Bound(through), Before = Bound(before),
-                StartsWith = parsed.GetValue(startsWith),
+                StartsWith = parsed.GetValue(startsWith), Consistency = parsed.GetValue(consistency),
                 Order = parsed.GetValue(reverse) ? KvScanOrder.Descending : KvScanOrder.Ascending,
             };
             if (parsed.GetValue(count))

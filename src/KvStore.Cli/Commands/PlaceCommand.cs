@@ -1,6 +1,7 @@
 using System.CommandLine;
 using KvStore.Cli.Output;
 using KvStore.Client;
+using KvStore.Client.History;
 
 namespace KvStore.Cli.Commands;
 
@@ -21,7 +22,7 @@ internal static class PlaceCommand
         var survive = new Option<string?>("--survive")
         {
             Description = "The failure that must leave a quorum. With zone, all voters are in the leader region",
-            HelpName = "zone|region",
+            HelpName = "zone|region|none",
         };
         var replicas = new Option<int?>("--replicas")
         {
@@ -58,8 +59,10 @@ internal static class PlaceCommand
                 ReadRegions = ParseRegions(parsed.GetValue(readers)),
             };
             var isGiven = placement != new KvPlacement();
+            var hasGoal = parsed.GetValue(survive) is not null;
             await using var client = await context.ConnectAsync(token);
-            if (isGiven || parsed.GetValue(clear))
+            if (isGiven || hasGoal) await RequireDurabilityNamedAsync(client, keyspace, placement, hasGoal, token);
+            if (isGiven || hasGoal || parsed.GetValue(clear))
             {
                 var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token);
                 // Without --wait, skip the query of the placement state. That query needs the metrics permission, which
@@ -75,6 +78,21 @@ internal static class PlaceCommand
 
     public static string StateOf(KvKeyspaceStatus status) =>
         status.Keyspace.Placement is null ? "none" : status.PlacementViolation is null ? "met" : "violated";
+
+    /// <summary>The options replace the whole policy, so omitting one could silently weaken the keyspace.</summary>
+    private static async Task RequireDurabilityNamedAsync(KvClient client, string name, KvPlacement wanted,
+        bool hasGoal, CancellationToken cancellationToken)
+    {
+        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken);
+        if (map.Keyspaces.FirstOrDefault(keyspace => keyspace.Name == name)?.Placement is not { } current) return;
+
+        var omitted = !hasGoal && current.Survive != KvSurvivalGoal.None
+            ? $"--survive {EnumText.Lowercase(current.Survive)}"
+            : wanted.Replicas is null && current.Replicas > 1 ? $"--replicas {current.Replicas}" : null;
+        if (omitted is not null)
+            throw new CommandException(ExitCode.Usage, $"the policy of '{name}' has {omitted}, which this command "
+                + "would drop. Nothing was changed. Repeat that option or give it another value, or use --clear first");
+    }
 
     private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, CliConsole console,
         CancellationToken cancellationToken)
@@ -116,10 +134,10 @@ internal static class PlaceCommand
 
     private static KvSurvivalGoal ParseGoal(string? text) => text switch
     {
-        null => KvSurvivalGoal.None,
+        null or "none" => KvSurvivalGoal.None,
         "zone" => KvSurvivalGoal.Zone,
         "region" => KvSurvivalGoal.Region,
         _ => throw new CommandException(ExitCode.Usage,
-            $"--survive: '{text}' is not a survival goal; expected zone or region"),
+            $"--survive: '{text}' is not a survival goal; expected zone, region or none"),
     };
 }

@@ -3,6 +3,7 @@ using System.Text;
 using KvStore.Backup;
 using KvStore.Cli.Output;
 using KvStore.Client;
+using KvStore.Client.Standby;
 
 namespace KvStore.Cli.Commands;
 
@@ -69,22 +70,29 @@ internal static class StandbyCommand
         {
             Description = "Catch up only to this time; default: the newest data", HelpName = "TIME",
         };
+        var trial = new Option<bool>("--trial")
+        {
+            Description = "Only test the promotion: the primary, its backup and its clients are not affected",
+        };
         var command = CommandBuilder.New("promote",
             "Opens a standby for writes after its primary is lost. Prints the time before which it has every write. "
-            + "With DIR, it first catches up, and it stops the old primary's backup.",
+            + "With DIR, it first catches up, and the old primary's backup then closes that cluster.",
             "kvctl standby promote backups --endpoints 127.0.0.1:7111");
-        return WithBackup(builder, command, [at, torn, yes], async (parsed, context, client, standby, backup, token) =>
+        Option[] flags = [at, torn, trial, yes];
+        return WithBackup(builder, command, flags, async (parsed, context, client, standby, backup, token) =>
         {
             var options = new KvPromotionOptions
             {
                 RecoveryPoint = parsed.GetValue(at) is { } text
                     ? DateTimeOffset.FromUnixTimeSeconds(RecoveryPointArgument.Parse(text, at.Name)) : null,
                 AllowTornTransactions = parsed.GetValue(torn),
+                IsTrial = parsed.GetValue(trial),
             };
             var role = await client.Cluster.Standby.GetRoleAsync(token);
-            if (!parsed.GetValue(yes) && role.AppliedUntil is not null && StandbyStatus.Explain(role) is { } state)
-                await ConfirmAsync(context, $"{state}. Later writes that the backup has not stored will be lost",
-                    token);
+            var risk = options.IsTrial ? "After the trial, it no longer protects the primary"
+                : "Later writes that the backup has not stored will be lost, and the primary will be closed";
+            if (!parsed.GetValue(yes) && role is { AppliedUntil: not null, Kind: not KvClusterRoleKind.Primary })
+                await ConfirmAsync(context, $"{StandbyStatus.Explain(role)}. {risk}", token);
             return PrintPoint(context, await standby.PromoteAsync(backup, options, token));
         }, ArgumentArity.ZeroOrOne);
     }
@@ -171,7 +179,7 @@ internal static class StandbyCommand
         {
             var successor = (await client.Cluster.Standby.GetRoleAsync(token)).SuccessorClusterId;
             if (successor.Length > 0 && !parsed.GetValue(yes))
-                await ConfirmAsync(context, $"a switchover to {successor} has closed this cluster. If that standby was "
+                await ConfirmAsync(context, $"this cluster was closed for its successor {successor}. If that one was "
                     + "promoted, both clusters will accept writes; kvctl standby abort checks it", token);
             await new KvStandby(client).ReopenAsync(token);
         }, token));

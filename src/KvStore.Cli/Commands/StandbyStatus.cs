@@ -9,16 +9,17 @@ internal static class StandbyStatus
     public static CommandOutput Describe(KvClusterRole role)
     {
         var isStandby = role.Kind is KvClusterRoleKind.Standby or KvClusterRoleKind.Promoting;
-        return CommandOutput.One(("role", NameOf(role.Kind)),
+        return CommandOutput.One(("role", role.IsTrial ? "trial" : NameOf(role.Kind)),
             ("source", role.SourceClusterId.Length > 0 ? role.SourceClusterId : null),
             ("applied_until", role.AppliedUntil is { } applied ? BackupCommand.Format(applied) : null),
             ("lag_s", isStandby && role.AppliedUntil is { } until ? LagSeconds(until) : null),
             ("promotable", isStandby && role.AppliedUntil is not null));
     }
 
-    /// <summary>Returns a sentence about a cluster that accepts no writes, or null for a primary.</summary>
+    /// <summary>Returns a sentence about a cluster that is not an open primary, or null for one.</summary>
     public static string? Explain(KvClusterRole? role) => role switch
     {
+        { Kind: KvClusterRoleKind.Primary, IsTrial: true } => "the cluster is a standby that was promoted as a trial",
         null or { Kind: KvClusterRoleKind.Primary } => null,
         { Kind: KvClusterRoleKind.ReadOnly } => "the cluster is read-only",
         { Kind: var kind } when !Enum.IsDefined(kind) => $"the role of the cluster is {EnumText.Unknown(kind)}",

@@ -27,6 +27,11 @@ public sealed record KvIndexQuery
     /// <summary>The order by the fields and then by the key. The default is ascending.</summary>
     public KvScanOrder Order { get; init; }
 
+    /// <summary>
+    /// A standby serves only <see cref="KvConsistency.Stale"/> queries. A primary serves every level linearizably.
+    /// </summary>
+    public KvConsistency Consistency { get; init; }
+
     /// <summary>The maximum number of records in the page. The default is 100, and a page has at most 1,000.</summary>
     public int Size { get; init; } = 100;
 

@@ -36,7 +36,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>
     public bool IsOtherCluster { get; init; }
     /// <summary>
-    /// Whether all endpoints lead to another cluster, and no node of the client's own cluster answers.
+    /// Whether all endpoints lead to another cluster, and no node of the client's own cluster answers. For a client
+    /// that has no cluster yet, whether the endpoints lead to several unrelated ones.
     /// </summary>
     public bool IsClusterReplaced { get; init; }
 

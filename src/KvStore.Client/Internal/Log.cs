@@ -10,12 +10,6 @@ internal static partial class Log
         "Ignoring the map of a node of cluster {Found}, because this client uses cluster {Expected}")]
     public static partial void OtherCluster(ILogger logger, string expected, string found);
 
-    // kvctl prints the message with this id.
-    [LoggerMessage(7220, LogLevel.Warning,
-        "The endpoints belong to different clusters, which share no data: {Address} is not in cluster {Cluster}, which "
-        + "this client uses. Run kvctl doctor with the same endpoints to find the cause.")]
-    public static partial void EndpointOfOtherCluster(ILogger logger, string address, string cluster);
-
     [LoggerMessage(9, LogLevel.Warning,
         "Switching to cluster {Successor}, a standby that has been promoted to replace cluster {Previous}")]
     public static partial void Successor(ILogger logger, string previous, string successor);

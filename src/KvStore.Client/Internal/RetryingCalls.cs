@@ -51,9 +51,10 @@ internal sealed class RetryingCalls(KvClient client)
         var started = _time.GetTimestamp();
         var outcome = KvOutcome.NotApplied;
         Failure? failure = null;
-        await _dispatcher.Topology.ChooseSiteAsync(limit / 2, cancellationToken).ConfigureAwait(false);
         for (var attempt = 0; ; attempt++)
         {
+            await _dispatcher.Topology.ChooseSiteAsync((limit - _time.GetElapsedTime(started)) / 2, cancellationToken)
+                .ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             var address = AddressFor(group, attempt);

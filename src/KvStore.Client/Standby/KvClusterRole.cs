@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Google.Protobuf;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Standby;
@@ -18,6 +19,10 @@ public sealed record KvClusterRole
 
     /// <summary>The ids of the clusters that this one has replaced by a promotion, newest first.</summary>
     public IReadOnlyList<string> PredecessorIds { get; init; } = [];
+
+    /// <summary>Whether the cluster is a standby that was promoted as a trial, so that it has replaced none.</summary>
+    public bool IsTrial =>
+        Generations.Of((ClusterRoleKind)Kind, SourceClusterId, PredecessorIds.Count) == Generations.Trial;
 
     /// <summary>
     /// The time before which the standby has all writes of its source. It is null until a full backup is loaded, and

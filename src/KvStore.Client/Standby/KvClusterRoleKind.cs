@@ -6,7 +6,7 @@ public enum KvClusterRoleKind
     /// <summary>The cluster accepts writes.</summary>
     Primary = 0,
 
-    /// <summary>The cluster follows a continuous backup, and serves only reads.</summary>
+    /// <summary>The cluster follows a continuous backup, and serves only stale reads.</summary>
     Standby = 1,
 
     /// <summary>The cluster was closed to writes, and serves only reads.</summary>

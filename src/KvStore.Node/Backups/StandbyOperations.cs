@@ -1,6 +1,7 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
+using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
@@ -30,6 +31,16 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     /// <summary>Returns the role, including every change that was acknowledged before the call.</summary>
     public async Task<ClusterRoleRecord> ReadRoleAsync(MonotonicTime deadline) =>
         (await NewestMapAsync(deadline)).Role ?? new ClusterRoleRecord();
+
+    /// <summary>
+    /// Refuses a read that must not be stale on a standby or a replaced primary. Only a refusal needs the meta group,
+    /// because this node's map may predate a promotion.
+    /// </summary>
+    public async ValueTask RequireCurrentAsync(MonotonicTime deadline)
+    {
+        if (OutdatedCluster.RefusalIn(replicas.View.Map?.Role) is null) return;
+        if (OutdatedCluster.RefusalIn(await ReadRoleAsync(deadline)) is { } refusal) throw new NodeException(refusal);
+    }
 
     /// <summary>Changes the role. If the change has a new fence, it returns when every group enforces it.</summary>
     public async Task SetRoleAsync(SetClusterRole change, MonotonicTime deadline)

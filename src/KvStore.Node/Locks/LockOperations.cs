@@ -170,9 +170,9 @@ public sealed class LockOperations
     private async ValueTask<T> ReadCurrentAsync<T>(GroupId home, Func<GroupStateMachine, T> read,
         CancellationToken cancellationToken)
     {
-        var (isReplaced, result) = await _reads.InspectAsync(home, LinearizableAt(home),
-            (machine, _) => (machine.Role.IsReplaced, read(machine)), cancellationToken);
-        return isReplaced ? throw new NodeException(ReplacedPrimary.Error) : result;
+        var (refusal, result) = await _reads.InspectAsync(home, LinearizableAt(home),
+            (machine, _) => (OutdatedCluster.RefusalIn(machine.Role), read(machine)), cancellationToken);
+        return refusal is null ? result : throw new NodeException(refusal);
     }
 
     private ReadConsistency LinearizableAt(GroupId home) =>

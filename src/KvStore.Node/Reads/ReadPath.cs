@@ -210,12 +210,12 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
         Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, AwaitedKeys keys, CancellationToken cancellationToken) =>
         ReadAsync(route, consistency, maxStaleness, (route, query, read, keys, consistency),
             static (path, replica, asked) => asked.read(
-                path.Owned(replica.RequireNotReplaced(asked.consistency), asked.route, asked.consistency), asked.query),
+                path.Owned(replica.RequireCurrent(asked.consistency), asked.route, asked.consistency), asked.query),
             static (_, asked) => (asked.route, asked.keys), cancellationToken, keys.Trace);
 
     /// <summary>
-    /// Reads the revisions or past writes of a range. A replaced primary still serves this read, because a switchover
-    /// needs its last writes.
+    /// Reads a range whatever the cluster's role is. A switchover needs the last writes of a replaced primary, and a
+    /// standby reads its records to maintain its indexes.
     /// </summary>
     public ValueTask<TAnswer> ReadHistoryAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, AwaitedKeys keys,
@@ -333,7 +333,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
-        var owned = Owned(replica.RequireNotReplaced(query.Consistency), query.Route, query.Consistency).ForClients();
+        var owned = Owned(replica.RequireCurrent(query.Consistency), query.Route, query.Consistency).ForClients();
         Revision? at = query.At is { } asked ? owned.StoredRevision(query.Key.Span, asked) : null;
         owned.RequireReadable(at);
         var store = owned.Store;

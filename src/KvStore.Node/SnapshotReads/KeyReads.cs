@@ -71,8 +71,8 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
     {
         var keys = read.Interval is { } interval ? [SpanOf(interval)]
             : read.Keys.Select(key => new KeySpan(key.Memory));
-        return reads.ReadRangeAsync(new RangeRoute(new RangeId(read.Route.RangeId), read.Route.Epoch),
-            ReadConsistency.Linearizable, TimeSpan.Zero, (Reader: this, Read: read),
+        return reads.ReadHistoryAsync(new RangeRoute(new RangeId(read.Route.RangeId), read.Route.Epoch),
+            ReadConsistency.Linearizable, (Reader: this, Read: read),
             static (owned, asked) => asked.Reader.ReadStoreAsync(owned, asked.Read),
             read.HasRevision ? AwaitedKeys.None : new AwaitedKeys(keys, lockTimeout), CancellationToken.None);
     }
@@ -81,6 +81,8 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
     {
         var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(NodeErrorCode.NotLeader,
             $"this node has no replica of group {owned.Descriptor.Group}");
+        // A standby needs these reads for its own indexes, so it refuses a client's query before the query starts.
+        if (owned.Role is { IsReplaced: true }) replica.RequireCurrent(ReadConsistency.Linearizable);
         replica.Load.CountRead(owned.Descriptor.Id, (read.Interval?.Start ?? read.Keys[0]).Span);
         var at = read.HasRevision ? new Revision(read.Revision) : owned.Store.Revision;
         var result = new KeyReadResult { Revision = at.Value };

@@ -15,6 +15,11 @@ namespace KvStore.Node.Startup;
 /// </summary>
 internal static class BootstrapSettingsCheck
 {
+    /// <summary>The two ways to form one cluster from nodes that have each bootstrapped their own.</summary>
+    public const string MergeRemedies = "To keep the data of one cluster, start it with its earlier settings, and "
+        + "start the other nodes with empty data directories and --join. To discard all data, empty the data "
+        + "directories of all nodes, and start them with 'Founders' again";
+
     /// <summary>Checks that the directory and the settings belong to the same cluster.</summary>
     /// <returns>The options with the values that the first start fixed.</returns>
     /// <exception cref="NodeStartException">The directory belongs to another cluster.</exception>
@@ -29,6 +34,8 @@ internal static class BootstrapSettingsCheck
             Relocations = ClonedClusterConverter.Run(options, directory, map, logged, fileSystem, logger),
         };
         if (directory.Identity.Admission != AdmissionState.InitialMember) options = options with { Founders = [] };
+        if (map.Supports(ClusterFeature.ChangingMap))
+            RequireMostFoundersKnown(options, directory, map!, logged, fileSystem, logger);
         options = Reconcile(options, directory.Identity, recovered, logger);
         new TokenCheck(options, directory, map, fileSystem).Run(logged, logger);
         return options;
@@ -75,6 +82,30 @@ internal static class BootstrapSettingsCheck
             if (!EqualityComparer<T>.Default.Equals(stored, configured))
                 NodeLogMessages.SettingIsFixed(logger, setting, $"{stored}", $"{configured}");
         }
+    }
+
+    /// <summary>
+    /// Refuses a directory whose cluster has never had most of the configured initial members. Two clusters cannot both
+    /// have had a majority of them, so one list never starts several clusters. A list that merely lacks or anticipates
+    /// a membership change passes.
+    /// </summary>
+    private static void RequireMostFoundersKnown(NodeOptions options, DataDirectory directory, ClusterMap map,
+        Lazy<IReadOnlyList<ClusterMap>> logged, IFileSystem fileSystem, ILogger logger)
+    {
+        var strangers = options.Founders.Select(founder => founder.Id)
+            .Where(id => id != directory.Identity.Node && map.Find(id) is null).Order().ToList();
+        if (IsMinority() || Names(options.Token, options.Founders, directory.Identity)) return;
+
+        // PEERS also has the members that have been removed since, and the log has those that were just added.
+        var met = new PeerIdentities(fileSystem, directory.Path, directory.Identity, () => map, logger).ListKnown();
+        strangers.RemoveAll(id => met.Contains(id) || logged.Value.Any(later => later.Find(id) is not null));
+        if (IsMinority()) return;
+
+        throw new NodeStartException(
+            $"the data directory {directory.Path} belongs to a cluster that was bootstrapped without the nodes "
+            + $"{string.Join(", ", strangers)} of 'Founders', and that setting cannot merge clusters. {MergeRemedies}");
+
+        bool IsMinority() => strangers.Count == 0 || 2 * strangers.Count < options.Founders.Count;
     }
 
     private static void CheckFounders(NodeOptions options, IReadOnlyList<InitialNode> first)

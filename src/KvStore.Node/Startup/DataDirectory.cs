@@ -79,9 +79,15 @@ internal sealed class DataDirectory : IDisposable
                     $"the data directory {path} belongs to a node that has not joined its cluster yet: start the node "
                     + "with 'join', or delete the directory");
             if (options.Id != NodeId.None && identity.Node != options.Id)
+            {
+                var hasRunAlone =
+                    options.Founders.Count > 1 && !fileSystem.FileExists($"{path}/{PeerIdentities.FileName}");
                 throw new NodeStartException(
                     $"the data directory {path} belongs to node {identity.Node}, not to node {options.Id}: correct the "
-                    + "node id or the directory");
+                    + "node id or the directory"
+                    + (hasRunAlone ? $". That node has only run alone. {BootstrapSettingsCheck.MergeRemedies}" : ""));
+            }
+
             return identity;
         }
         RefuseLeftovers(path, fileSystem);

@@ -73,7 +73,7 @@ internal sealed class WatchHub : NodeWorker
     {
         // Refuse before confirming, because a client whose watch was confirmed may choose the same replica again.
         if (replica.Lag.Check(replica, _options, _time.Now) is { } lag) throw new NodeException(lag);
-        if (replica.Machine is { Role.IsReplaced: true }) throw new NodeException(Reads.ReplacedPrimary.WatchError);
+        if (Reads.OutdatedCluster.WatchRefusalIn(replica.Machine?.Role) is { } role) throw new NodeException(role);
         if (_memory.Level >= MemoryLevel.NearlyFull && Count >= WatchesMaxWhenShort)
             throw new NodeException(_memory.Error("further watches are refused; try again later or on another node"));
         if (Interlocked.Increment(ref _count) > _options.WatchesMax)
@@ -251,8 +251,10 @@ internal sealed class WatchHub : NodeWorker
                 view.Map));
             return null;
         }
-        if (!owned.IsMigrating && !machine.Role.IsReplaced) return owned.Store;
-        EndAll(feed, owned.IsMigrating ? Reads.MigrationAccessGuard.Migrating() : Reads.ReplacedPrimary.WatchError);
+        var refusal = owned.IsMigrating
+            ? Reads.MigrationAccessGuard.Migrating() : Reads.OutdatedCluster.WatchRefusalIn(machine.Role);
+        if (refusal is null) return owned.Store;
+        EndAll(feed, refusal);
         return null;
     }
 

@@ -20,7 +20,7 @@ internal static class IdentityProblems
     public static bool IsOtherSite(ClusterReport cluster, NodeReport other) =>
         other.Map is { } map && other.Status!.ClusterId != cluster.ClusterId
         && !cluster.Nodes.Any(node => node.AnsweredBy == other.Status)
-        && (Generations.Of(map.Role) == Generations.Standby || Generations.Of(cluster.Map.Role) == Generations.Standby
+        && (Generations.Of(map.Role) <= Generations.Standby || Generations.Of(cluster.Map.Role) <= Generations.Standby
             || LineOf(map).Intersect(LineOf(cluster.Map)).Any());
 
     private static IEnumerable<string> LineOf(ClusterMap map) => [map.ClusterId, .. map.Role?.PredecessorIds ?? []];

@@ -54,7 +54,7 @@ internal sealed class ClientApi : IDisposable
         (_options, _access, _failures) = (options, access, node.RequestFailures);
         var keyspaces = new KeyspaceNames(node);
         _budget = new MemoryBudget(node.MemoryPlan, node.Memory, time);
-        _etcd = new EtcdApi(options, node, ranges, router, access, disk, stopping);
+        _etcd = new EtcdApi(options, node, ranges, router, access, disk, time, stopping);
         _largeResponses = new LargeResponses(router.Timers);
         Pipeline = new RequestPipeline(
             _largeResponses,

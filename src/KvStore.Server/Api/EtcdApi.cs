@@ -34,12 +34,12 @@ internal sealed class EtcdApi
 
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        DiskSpace disk, CancellationToken stopping)
+        DiskSpace disk, ITimeSource time, CancellationToken stopping)
     {
         (_options, _node, _access, _disk, _stopping) = (options, node, access, disk, stopping);
         var (ports, timeouts) = (EtcdPortList.Parse(options.EtcdPorts)!, options.ToNodeOptions());
         _keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
-        _revisions = new EtcdRevisions(node);
+        _revisions = new EtcdRevisions(node, time);
         _acknowledged = new AcknowledgedRevisions(node);
         _headers = new EtcdHeaders(node, _acknowledged, access.Gate);
         _alarms = new EtcdAlarms(node, ranges, router, _revisions, disk);

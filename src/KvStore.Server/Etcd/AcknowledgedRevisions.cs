@@ -53,12 +53,15 @@ internal sealed class AcknowledgedRevisions(KvNode node)
     /// <summary>
     /// Whether this node's replica has applied everything that the caller's node has acknowledged, so that it may
     /// serve a serializable read by itself. It cannot know what a relaying node has acknowledged. What this node
-    /// acknowledged before its start is known to be applied only once the replica has caught up.
+    /// acknowledged before its start is known to be applied only once the replica has caught up. A standby has
+    /// acknowledged no write, and would refuse a read that is not serializable.
     /// </summary>
     public bool AreApplied(EtcdKeyspace keyspace, RequestContext context)
     {
-        if (context.IsForwarded || !node.HasCaughtUp(keyspace.Group) || LocalRangeOf(keyspace) is not { } local)
-            return false;
+        if (LocalRangeOf(keyspace) is not { } local) return false;
+        var mayLackWrites = context.IsForwarded || !node.HasCaughtUp(keyspace.Group);
+        if (mayLackWrites && local.Role is not { FollowsBackup: true }) return false;
+
         var newest = NewestOf(keyspace, local);
         return (long)local.Store.Revision.Value >= Volatile.Read(ref newest.Revision)
             && (long)local.RequestedCompaction.Value >= Volatile.Read(ref newest.Compaction);

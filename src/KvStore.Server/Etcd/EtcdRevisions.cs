@@ -1,12 +1,14 @@
 using KvStore.Node;
 using KvStore.Node.Reads;
+using KvStore.Node.Time;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Etcd;
 
 /// <summary>Reads the revisions of a keyspace from this node's replica. It checks no permissions.</summary>
-internal sealed class EtcdRevisions(KvNode node)
+internal sealed class EtcdRevisions(KvNode node, ITimeSource time)
 {
     /// <summary>Returns a revision that includes every write that was acknowledged before the call.</summary>
     /// <exception cref="NodeException">This node has no replica, or cannot reach the leader.</exception>
@@ -15,10 +17,10 @@ internal sealed class EtcdRevisions(KvNode node)
             static (owned, _) => ValueTask.FromResult((long)owned.ForClients().Store.Revision.Value),
             cancellationToken);
 
-    /// <exception cref="NodeException">The keyspace is being migrated, or the cluster has been replaced.</exception>
-    public void RequireOpen(EtcdKeyspace keyspace)
+    /// <exception cref="NodeException">The keyspace is being migrated, or the cluster is outdated.</exception>
+    public async ValueTask RequireOpenAsync(EtcdKeyspace keyspace, RequestContext context)
     {
-        if (node.Map?.Role is { IsReplaced: true }) throw new NodeException(ReplacedPrimary.Error);
+        await node.Standby.RequireCurrentAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         if (node.RunsReplica(keyspace.Group)) node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
     }
 

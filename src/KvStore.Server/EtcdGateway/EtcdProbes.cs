@@ -56,7 +56,7 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
     /// <summary>Ignores the quorums of groups that do not store the keyspace.</summary>
     private string? ReadProblem(HttpContext http)
     {
-        if (node.Map?.Role is { IsReplaced: true }) return ReplacedPrimary.Error.Message;
+        if (OutdatedCluster.RefusalIn(node.Map?.Role) is { } outdated) return outdated.Message;
 
         try
         {

@@ -6,7 +6,6 @@ using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Standby;
 
 namespace KvStore.Server.Grpc;
 
@@ -29,8 +28,7 @@ internal sealed class ClusterIdCheck(string clusterId, Func<ClusterMap?> current
         var (wanted, earliest) = (request.Header(CallHeaders.ClusterId) ?? "", GenerationOf(request));
         var (role, known) = (map?.Role, earliest ?? 0);
         // A node without a map does not know its generation yet, and serves no keys anyway.
-        var own = map is null ? known
-            : GroupRole.IsStandby(role) ? Generations.Standby : role?.PredecessorIds.Count ?? 0;
+        var own = map is null ? known : GenerationOf(role);
         var isNamed = wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase);
         if (method.IsRoute && !isNamed) request.SetResponseHeader(CallHeaders.ClusterId, clusterId);
         if (method.IsRoute && own != known)
@@ -42,7 +40,7 @@ internal sealed class ClusterIdCheck(string clusterId, Func<ClusterMap?> current
             throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
                 "the request was forwarded to an address where another cluster answers; nothing was done"));
         var refusal = new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-            (own < known ? "this node belongs to a standby, or to a cluster that has been replaced"
+            (own < known ? "this node belongs to a standby, to a trial, or to a cluster that has been replaced"
                 : "this node belongs to another cluster, not the one that the request names")
             + "; nothing was done. Check the endpoints and the nodes' ClientAddress"));
         Mark(CallHeaders.OtherCluster, "1");
@@ -58,6 +56,9 @@ internal sealed class ClusterIdCheck(string clusterId, Func<ClusterMap?> current
             if (method.IsRoute) request.SetResponseHeader(name, value);
         }
     }
+
+    private static int GenerationOf(ClusterRoleRecord? role) => role is null ? 0
+        : Generations.Of((Protocol.V1.ClusterRoleKind)role.Kind, role.SourceClusterId, role.PredecessorIds.Count);
 
     private static int? GenerationOf(IncomingRequest request) =>
         request.Header(CallHeaders.Generation) is not { Length: > 0 } text ? null

@@ -17,6 +17,7 @@ internal static class HttpRoutes
     private static readonly string[] Write = ["keyEncoding", "fenceLock", "fenceToken"];
     private static readonly string[] Interval = ["prefix", "start", "end"];
     private static readonly string[] Prefix = ["keyEncoding", "prefix"];
+    private static readonly string[] IndexRead = [.. Prefix, "consistency"];
     private static readonly string[] Filter = [IndexQueryEndpoints.Equal, "gt", "ge", "lt", "le", "startsWith"];
 
     public static HttpRoute[] All { get; } =
@@ -40,10 +41,10 @@ internal static class HttpRoutes
         new("GET", Index, IndexEndpoints.DescribeAsync, [.. Prefix, "waitMs"]),
         new("PUT", Index, IndexEndpoints.CreateAsync, [.. Prefix, "waitMs"]),
         new("GET", $"{Index}/query", IndexQueryEndpoints.QueryByUrlAsync,
-            [.. Prefix, .. Filter, "reverse", "limit", "cursor"]),
-        new("POST", $"{Index}/query", IndexQueryEndpoints.QueryByBodyAsync, Prefix) { Effect = CallEffect.Reads },
-        new("GET", $"{Index}/count", IndexQueryEndpoints.CountByUrlAsync, [.. Prefix, .. Filter]),
-        new("POST", $"{Index}/count", IndexQueryEndpoints.CountByBodyAsync, Prefix) { Effect = CallEffect.Reads },
+            [.. IndexRead, .. Filter, "reverse", "limit", "cursor"]),
+        new("POST", $"{Index}/query", IndexQueryEndpoints.QueryByBodyAsync, IndexRead) { Effect = CallEffect.Reads },
+        new("GET", $"{Index}/count", IndexQueryEndpoints.CountByUrlAsync, [.. IndexRead, .. Filter]),
+        new("POST", $"{Index}/count", IndexQueryEndpoints.CountByBodyAsync, IndexRead) { Effect = CallEffect.Reads },
         new("POST", $"{Index}/verify", IndexEndpoints.VerifyAsync, Prefix),
         new("POST", $"{Index}/drop", IndexEndpoints.DropAsync, [.. Prefix, "waitMs"]),
         new("POST", $"{Keyspace}/rate-limiters/{{name}}/acquire", RateLimiterEndpoints.AcquireAsync),

@@ -86,6 +86,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
     public Task<QueryIndexResponse> Query(QueryIndexRequest request, RequestContext context) =>
         AnswerAsync(request.Index, context, async (name, deadline) =>
         {
+            await RequireConsistencyAsync(request.Consistency, deadline).ConfigureAwait(false);
             var bound = await _access.BindAsync(IndexMessages.QueryOf(name, request.Filter, request.Transaction),
                 RangeResolver.OrDefault(request.Index.Keyspace), context, deadline).ConfigureAwait(false);
             var cursors = IndexCursors.Of(bound.Index, request, bound.Filter.ImpliedTenant);
@@ -108,6 +109,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
     public Task<CountIndexResponse> Count(CountIndexRequest request, RequestContext context) =>
         AnswerAsync(request.Index, context, async (name, deadline) =>
         {
+            await RequireConsistencyAsync(request.Consistency, deadline).ConfigureAwait(false);
             var query = await _access.BindAsync(IndexMessages.QueryOf(name, request.Filter, request.Transaction),
                 RangeResolver.OrDefault(request.Index.Keyspace), context, deadline).ConfigureAwait(false);
             await ReservePageAsync(context).ConfigureAwait(false);
@@ -146,6 +148,10 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
             && IndexTarget.Find(confirmed.Map, name) is { Tenant: not null })
             throw new NodeException(confirmed.MissingIndex(name));
     }
+
+    /// <summary>A primary serves every level linearizably, whereas a standby can serve only stale queries.</summary>
+    private ValueTask RequireConsistencyAsync(Consistency consistency, MonotonicTime deadline) =>
+        consistency == Consistency.Stale ? default : node.Standby.RequireCurrentAsync(deadline);
 
     /// <summary>Waits for the memory of a call that reads pages without returning them.</summary>
     private static Task ReservePageAsync(RequestContext context) =>

@@ -131,8 +131,11 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             () => ranges.Resolve(request.Keyspace, request.Key.Span, null),
             range => _history.DescribeAsync(range, request, context.CancellationToken));
 
-    public Task<SnapshotResponse> Snapshot(SnapshotRequest request, RequestContext context) =>
-        _snapshots.TakeAsync(request, context);
+    public async Task<SnapshotResponse> Snapshot(SnapshotRequest request, RequestContext context)
+    {
+        await node.Standby.RequireCurrentAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        return await _snapshots.TakeAsync(request, context).ConfigureAwait(false);
+    }
 
     public Task<HoldSnapshotResponse> HoldSnapshot(HoldSnapshotRequest request, RequestContext context) =>
         _snapshots.HoldAsync(request, context);

@@ -14,6 +14,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Standby;
 using Proto = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Leases;
@@ -83,6 +84,21 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public async Task<LeaseTimeToLiveResponse> TimeToLive(LeaseTimeToLiveRequest request, RequestContext context)
     {
+        try
+        {
+            return await DescribeAsync(request, context).ConfigureAwait(false);
+        }
+        catch (Exception e) when (request.Keyspace.Length == 0 && Errors.Of(e)?.Code == NodeErrorCode.LeaseNotFound)
+        {
+            // A standby has leases of its own, which its backups read. It cannot deny a lease of its primary.
+            if (GroupRole.IsStandby(node.Map?.Role))
+                await node.Standby.RequireCurrentAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task<LeaseTimeToLiveResponse> DescribeAsync(LeaseTimeToLiveRequest request, RequestContext context)
+    {
         var group = request.Group != 0 ? new GroupId(request.Group)
             : LeaseKeyspace.Find(ranges, request.Keyspace)?.Group
                 ?? await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
@@ -94,6 +110,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         if (request.Resume.Length is not (0 or 16))
             throw NodeException.Invalid("resume: the token was not returned by Lease.List");
+        // Backups and switchovers name a group or a keyspace, and need the leases of a closed cluster.
+        if (request is { Group: 0, Keyspace: "" })
+            await node.Standby.RequireCurrentAsync(CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         var (group, after) = request.Resume.IsEmpty
             ? (0UL, 0UL)
             : (BitConverter.ToUInt64(request.Resume.Span), BitConverter.ToUInt64(request.Resume.Span[8..]));

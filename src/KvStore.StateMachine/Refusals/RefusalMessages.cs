@@ -94,8 +94,8 @@ internal static class RefusalMessages
             + "release its retention hold",
         RefusalCode.CreatedAfterModification => "a key's create revision is 0 or above its mod revision",
         RefusalCode.ClusterIsStandby =>
-            "the cluster is a standby and accepts no writes; nothing changed. Write to the primary, or run kvctl "
-            + "standby promote",
+            "the cluster is a standby and accepts no writes or transactions; nothing changed. Use the primary, or run "
+            + "kvctl standby promote",
         RefusalCode.ClusterIsReadOnly =>
             "the cluster is read-only and accepts no writes; nothing changed. Write to the promoted standby, or run "
             + "kvctl standby reopen",

@@ -21,6 +21,9 @@ internal sealed class GroupRole
     /// <summary>Whether another cluster may have newer writes, so that the group serves only stale reads.</summary>
     public bool IsReplaced => _record is { IsReplaced: true };
 
+    /// <summary>Whether the group belongs to a standby, whose primary may have newer writes.</summary>
+    public bool FollowsBackup => _record is { Kind: ClusterRoleKind.Standby or ClusterRoleKind.Promoting };
+
     /// <summary>Whether clients must not read a keyspace, because a standby is replacing its keys.</summary>
     public bool IsLoading(KeyspaceId keyspace) => Replaces(_record?.Load, keyspace);
 

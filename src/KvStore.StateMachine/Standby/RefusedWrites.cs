@@ -15,7 +15,7 @@ internal static class RefusedWrites
 {
     /// <summary>Returns the refusal of a client's command, or null if the command may be executed.</summary>
     public static CommandResult? Check(EntryContext entry, scoped in CommandView command, Revision revision) =>
-        entry.Role.IsClosed && (entry.Role.IsReplaced || command.Kind != CommandKind.Transaction
+        entry.Role.IsClosed && (RefusesReads(entry) || command.Kind != CommandKind.Transaction
             || MayWrite(Transaction.Parser.ParseFrom(command.Transaction)))
             ? entry.Refuse(CommandStatus.FailedPrecondition, revision, RefusalIn(entry.Role.Record!.Kind)) : null;
 
@@ -72,10 +72,14 @@ internal static class RefusedWrites
             && ClusterFeature.EtcdContinuity.IsEnabledAt(entry.ClusterVersion),
         Case.RevokeLease => !command.RevokeLease.Continues,
         Case.AcquireLock or Case.ReleaseLock or Case.ProclaimValue => true,
-        Case.PreparePart => command.PreparePart.Kind == PartKind.Transaction && (entry.Role.IsReplaced
+        Case.PreparePart => command.PreparePart.Kind == PartKind.Transaction && (RefusesReads(entry)
             || command.PreparePart.Shares.Any(share => MayWrite(Transaction.Parser.ParseFrom(share.Transaction)))),
         _ => false,
     };
+
+    /// <summary>A transaction that only reads promises current values, which another cluster may have.</summary>
+    private static bool RefusesReads(EntryContext entry) => entry.Role.IsReplaced
+        || (entry.Role.FollowsBackup && ClusterFeature.StaleOnlyStandbys.IsEnabledAt(entry.ClusterVersion));
 
     private static bool MayWrite(Transaction transaction) => transaction.Success.Concat(transaction.Failure)
         .Any(operation => operation.Put is not null || operation.Delete is not null

@@ -125,6 +125,10 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature FetchedRecords = new(9, "repairing single records from other replicas");
     public static readonly ClusterFeature LostKeys = new(9, "listing or deleting lost keys");
 
+    public static readonly ClusterFeature StaleOnlyStandbys = new(10, "refusing read-only transactions on a standby");
+    /// <summary>It changes no state, but nodes of earlier releases would present the trial as a primary.</summary>
+    public static readonly ClusterFeature TrialPromotions = new(10, "a trial promotion");
+
     public uint Version => version;
 
     public string Name => name;

@@ -74,7 +74,7 @@ public sealed class LastingRefusalTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Endpoints_of_another_cluster_are_reported_unless_it_is_a_standby(bool isStandby)
+    public async Task Endpoints_of_another_cluster_are_reported_and_refused_unless_it_is_a_standby(bool isStandby)
     {
         _other.Options = _other.Options with { BootstrapAsStandby = isStandby };
         await _other.InitializeAsync();
@@ -83,15 +83,14 @@ public sealed class LastingRefusalTests : IAsyncLifetime
         var doctor = await CliRun.OfAsync(["doctor", "--timeout=30s"], endpoints);
         Assert.Equal(!isStandby, doctor.Output.Contains("different_clusters", StringComparison.Ordinal));
 
-        // A command does not wait long for its other endpoints, so a busy machine can make it miss the warning.
+        // A command does not wait long for its other endpoints, so a busy machine can make it miss the other cluster.
         await Patiently.UntilAsync(async () =>
         {
             var put = await CliRun.OfAsync(["put", "k", "v", "--timeout=30s"], endpoints);
-            Assert.Equal(0, put.ExitCode);
-            var warns = put.Error.Contains("warning: The endpoints belong to different", StringComparison.Ordinal);
-            Assert.False(warns && isStandby, put.Error);
-            return warns || isStandby;
-        }, "kvctl warns");
+            var isRefused = put.Error.Contains("the endpoints belong to different clusters", StringComparison.Ordinal);
+            Assert.True(put.ExitCode == (isRefused && !isStandby ? 1 : 0), put.Error);
+            return isRefused || isStandby;
+        }, "kvctl refuses the endpoints");
     }
 
     private Task<CliRun> RunAsync(params string[] args) => CliRun.OfAsync([.. args, "--timeout=30s"], _node.Endpoint);

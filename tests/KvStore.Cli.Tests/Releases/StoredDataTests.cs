@@ -76,7 +76,7 @@ public sealed partial class StoredDataTests
     private static async Task CheckRelease6Async(StoredRelease release)
     {
         await CheckKeysAsync(release, "stored", [1, 2, 3]);
-        await CheckKeysAsync(release, "standby", [4]);
+        await CheckStandbyAsync(release);
         await CheckFormerPrimaryAsync(release);
     }
 
@@ -92,7 +92,7 @@ public sealed partial class StoredDataTests
                 Assert.Equal((13, 3, 2), await CountJobsAsync(cluster, keyspace, "mails"));
         }
 
-        await CheckKeysAsync(release, "standby", [4], JobsAndTransfers());
+        await CheckStandbyAsync(release, JobsAndTransfers());
         await CheckFormerPrimaryAsync(release);
     }
 
@@ -163,6 +163,13 @@ public sealed partial class StoredDataTests
         await CompareAsync(cluster, release.ExpectedKeyspaces(file), ignored);
     }
 
+    /// <summary>The standby is a single node, which is ready only when it has applied its whole log.</summary>
+    private static async Task CheckStandbyAsync(StoredRelease release, Regex? ignored = null)
+    {
+        await using var cluster = await release.StartAsync(4);
+        await CompareAsync(cluster, release.ExpectedKeyspaces("standby"), ignored, options: ["--consistency", "stale"]);
+    }
+
     /// <summary>The release has recorded only one key of the cluster that its primary replaced.</summary>
     private static async Task CheckFormerPrimaryAsync(StoredRelease release)
     {
@@ -172,7 +179,7 @@ public sealed partial class StoredDataTests
 
     /// <summary>Compares each node's replicas with the recording. A keyspace that it omits must be empty.</summary>
     private static async Task CompareAsync(StoredCluster cluster, Dictionary<string, List<string>> expected,
-        Regex? ignored = null, string[]? except = null)
+        Regex? ignored = null, string[]? except = null, string[]? options = null)
     {
         var keyspaces = await cluster.KeyspacesAsync();
         Assert.Empty(expected.Keys.Except(keyspaces));
@@ -182,7 +189,8 @@ public sealed partial class StoredDataTests
             var stored = StoredEntry.Parse(expected.GetValueOrDefault(keyspace, [])).Where(IsCompared).ToList();
             foreach (var endpoint in cluster.Endpoints)
             {
-                var served = (await cluster.ScanAsync(keyspace, FromOwnReplica, endpoint)).Where(IsCompared).ToList();
+                var scanned = await cluster.ScanAsync(keyspace, options ?? FromOwnReplica, endpoint);
+                var served = scanned.Where(IsCompared).ToList();
                 if (served.SequenceEqual(stored)) continue;
 
                 Assert.Fail($"Keyspace {keyspace} at {endpoint} has {served.Count} keys, and the release stored "

@@ -42,16 +42,63 @@ public sealed class StandbyPromotionTests
         scene.Check(scene.Promote(scene.Backup));
     }
 
-    [Scenario]
-    public void The_backup_of_a_replaced_primary_stops()
+    [Scenario(true)]
+    [Scenario(false)]
+    public void The_backup_of_a_replaced_primary_closes_it_and_stops(bool isRestarted)
     {
         using var scene = new StandbyScene();
         scene.Follow(5);
-        scene.Source.EndKvctl();
+        scene.Source.Writes.IsStopped = true;
+        if (isRestarted) scene.Source.EndKvctl();
         scene.Promote(scene.Backup);
 
         Assert.Contains("has replaced this cluster",
             Assert.Throws<KvBackupException>(() => scene.Source.Save(1)).Message, StringComparison.Ordinal);
+        Assert.Equal(0, CountOpenRanges(scene.Source.World));
+        Assert.Equal(Done(scene.Cluster.MapAsync(default)).ClusterId,
+            Done(scene.Primary.Calls.GetRoleAsync()).SuccessorClusterId);
+    }
+
+    /// <summary>A site keeps its id when it is wiped, and its former backup may still be supervised.</summary>
+    [Scenario]
+    public void An_old_marker_does_not_close_a_site_that_has_taken_over_again()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        scene.Promote(scene.Backup);
+        Done(RoleClaim.TakeAsync(scene.Primary, role => role with { PredecessorIds = ["standby", "own"] },
+            scene.Source, default));
+
+        Assert.Throws<KvBackupException>(() => scene.Source.Save(1));
+        Assert.Equal(4, CountOpenRanges(scene.Source.World));
+    }
+
+    [Scenario]
+    public void A_wiped_site_that_its_former_backup_has_closed_becomes_a_standby()
+    {
+        using var scene = new StandbyScene();
+        Done(Switchover.CloseAsync(scene.Standby, "successor", scene.Source, default));
+
+        scene.Follow(5);
+
+        scene.Check(scene.Promote(scene.Backup));
+        Assert.Empty(scene.Role.SuccessorClusterId);
+    }
+
+    [Scenario]
+    public void A_trial_leaves_the_primary_and_its_backup_alone_and_never_replaces_them()
+    {
+        using var scene = new StandbyScene();
+        var trial = new KvPromotionOptions { IsTrial = true };
+        scene.Follow(5);
+
+        Assert.Equal(scene.Promote(scene.Backup, trial), scene.Promote(scene.Backup, trial));
+        Assert.Contains("as a trial", Assert.Throws<KvBackupException>(() => scene.Promote(scene.Backup)).Message,
+            StringComparison.Ordinal);
+        scene.Source.Save(2);
+
+        Assert.True(scene.Role.IsTrial);
+        Assert.Equal((4, 4), (CountOpenRanges(scene.Source.World), CountOpenRanges(scene.World)));
     }
 
     [Scenario(IsLong = true)]

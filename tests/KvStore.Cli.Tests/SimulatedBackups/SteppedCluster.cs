@@ -4,6 +4,7 @@ using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
+using KvStore.Client.Standby;
 using KvStore.Metamorphic.Stack;
 using KvStore.Simulation.World;
 
@@ -23,6 +24,7 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     public VirtualConnection Connection => connection;
     public VirtualCluster World => connection.World;
     public IKvHistory History => this;
+    public IKvStandby Role => new SteppedSite(this, new(static _ => { }, static _ => { }));
 
     /// <summary>Replaces the users and roles, which need TLS, and which kvctl treats as opaque bytes.</summary>
     public byte[] Users { get; set; } = [];

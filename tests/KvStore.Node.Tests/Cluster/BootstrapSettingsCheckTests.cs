@@ -139,6 +139,47 @@ public class BootstrapSettingsCheckTests
         cluster.WaitUntilReady();
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public void Nodes_that_have_run_alone_refuse_a_common_list_of_founders(int nodes)
+    {
+        using var cluster = new VirtualCluster(9, nodes);
+        foreach (var node in cluster.Nodes)
+        {
+            node.Configure =
+                options => options with { Founders = [options.Founders.Single(each => each.Id == node.Id)] };
+            node.Start();
+            cluster.RunUntil(() => node.Node.NotReadyReason is null, TimeSpan.FromSeconds(10));
+            node.Kill();
+            node.Configure = null;
+
+            Assert.Matches("bootstrapped without the nodes.*--join.*empty the data directories",
+                Assert.Throws<NodeStartException>(node.Start).Message);
+        }
+    }
+
+    [Fact]
+    public void A_list_of_founders_may_anticipate_new_nodes_but_cannot_merge_two_clusters()
+    {
+        using var cluster = VirtualCluster.Started(10);
+        var node = cluster.Nodes[0];
+        node.Crash();
+
+        node.Configure = options => WithFounders(options, 4, 5, 6);
+        Assert.Contains("without the nodes 4, 5, 6", Assert.Throws<NodeStartException>(node.Start).Message,
+            StringComparison.Ordinal);
+        node.Configure = options => WithFounders(options, 4, 5);
+        node.Start();
+        cluster.WaitUntilReady();
+
+        static NodeOptions WithFounders(NodeOptions options, params ulong[] added) => options with
+        {
+            Founders = [.. options.Founders, .. added.Select(id => new InitialNode(new(id), $"n{id}:1", $"n{id}:2"))],
+        };
+    }
+
     [Fact]
     public void What_the_first_start_fixed_stays_whatever_the_configuration_says_later()
     {

@@ -32,6 +32,12 @@ public sealed class MembersTests
         // A client that knows only the removed node's address is redirected to the remaining node.
         await using var late = await SingleNode.ConnectAsync([nodes.Endpoints[1]]);
         await MapAsync(late, map => map.Nodes is [{ Id: 1 }], "the node that has left knows the others");
+
+        // The setting Founders still lists the removed node.
+        await nodes.EndAsync(2);
+        await nodes.EndAsync(1);
+        await nodes.RestartAsync(1);
+        Assert.Equal("0", await client.GetStringAsync("a0"));
     }
 
     [Fact]

@@ -1,8 +1,10 @@
 using System.Globalization;
+using System.Text;
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Simulation.Workloads;
@@ -57,8 +59,7 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
         }
         foreach (var key in Keys)
         {
-            if (await client.ReadAsync(key, ReadConsistency.Quorum) is { } read
-                && ulong.Parse(read.Value ?? "0", CultureInfo.InvariantCulture) is var found
+            if (await ReadVersionAsync(client, key) is { } found
                 && found < _acknowledged.GetValueOrDefault(key))
                 run.Findings.Report(Name, $"{key} has version {found}, but {_acknowledged[key]} was acknowledged");
             while (!run.IsHalted && !await ReplicateAsync(client, fence, batch: 1, key, version: 0))
@@ -75,6 +76,16 @@ internal sealed class StandbyWorkload(SimulationRun run) : IWorkload
     public void Finish()
     {
     }
+
+    /// <summary>A standby refuses the linearizable reads of clients, so this is the read of its indexes.</summary>
+    private static async Task<ulong?> ReadVersionAsync(SimulatedClient client, string key) =>
+        (await client.CallAsync<ulong?>(null, async node =>
+        {
+            var records = await node.Node.ConsistentReads.RunUncheckedAsync(
+                attempt => attempt.GetAsync(KeyspaceId.Default, [Encoding.UTF8.GetBytes(key)], bytesMax: 1 << 10),
+                node.Clock.Now + CallTime);
+            return records[0]?.Version ?? 0;
+        })).Answer;
 
     private bool HasLeases() => run.Cluster.Up.SelectMany(node => node.Node.LedReplicas)
         .Any(replica => replica.Machine?.Leases.All.Any(lease => lease.IsOwn) == true);

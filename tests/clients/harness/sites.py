@@ -27,7 +27,8 @@ class Sites:
             # continues to wait for the same node.
             if self._start(*up).wait():
                 self._run(*up)
-        self._start("backup", "run", "backup", "--every", "200ms", "--endpoints", f"127.0.0.1:{PRIMARY_PORT}")
+        primary = f"127.0.0.1:{PRIMARY_PORT}"
+        self._backup = self._start("backup", "run", "backup", "--every", "200ms", "--endpoints", primary)
         self._start("standby", "run", "backup", "--endpoints", f"127.0.0.1:{STANDBY_PORT}")
 
     def wait_for_standby(self) -> None:
@@ -38,6 +39,13 @@ class Sites:
     def switch_over(self) -> None:
         self.wait_for_standby()
         self._run("standby", "switchover", "backup", *_BOTH)
+
+    def promote(self, *options: str) -> None:
+        self._run("standby", "promote", "backup", "--yes", *options, "--endpoints", f"127.0.0.1:{STANDBY_PORT}")
+
+    def stop_backup(self) -> None:
+        self._backup.kill()
+        self._backup.wait()
 
     def close_primary(self) -> None:
         self._run("standby", "close", "--endpoints", f"127.0.0.1:{PRIMARY_PORT}")

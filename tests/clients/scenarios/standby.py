@@ -1,5 +1,6 @@
 from collections.abc import Iterator
 
+from harness.cluster import PLAIN
 from harness.drivers import Client, ClientError, Driver, error_of
 from harness.proxy import Proxy
 from harness.requests import read_of, write_of
@@ -94,9 +95,10 @@ def clients_that_list_both_sites_use_the_open_one(stage: Stage) -> None:
     stage.connect([first]).put("site", "first")
     sites.wait_for_standby()
     for driver in stage.drivers:
-        # A client whose endpoints all belong to the standby can still read there.
+        # A client whose endpoints all belong to the standby can read there if it accepts stale values.
         local = stage.connect([*stage.proxy_to([STANDBY_PORT]).endpoints, second], driver)
-        assert local.get("site") == "first"
+        assert local.get("site", consistency="stale") == "first"
+        assert error_of(local.get, "site").code == "FAILED_PRECONDITION"
         assert error_of(local.put, "site", "").code == "FAILED_PRECONDITION"
 
     def connect_all() -> list[Client]:
@@ -129,3 +131,43 @@ def clients_that_list_both_sites_use_the_open_one(stage: Stage) -> None:
         assert kv.get("site") == "second"
         proxy.lead_to([PRIMARY_PORT])
         assert kv.get("site") == "second"
+
+
+def new_clients(stage: Stage, *ports: int) -> Iterator[Client]:
+    """Yields a client for each SDK, each order of the endpoints, and both ways to give them."""
+    urls = [f"http://127.0.0.1:{port}" for port in ports]
+    for driver in stage.drivers:
+        for order in (urls, urls[::-1]):
+            yield stage.connect(order, driver)
+            yield stage.connect_string(order, driver=driver)
+
+
+@scenario(Lane.SECURE, together=True, is_long=True)
+def a_first_write_avoids_an_old_primary_that_is_still_open(stage: Stage) -> None:
+    sites = Sites(stage.cleanup)
+    sites.wait_for_standby()
+    sites.stop_backup()
+    sites.promote()
+
+    for count, kv in enumerate(new_clients(stage, PRIMARY_PORT, STANDBY_PORT), 1):
+        assert kv.increment("count") == count
+    assert stage.connect([f"http://127.0.0.1:{PRIMARY_PORT}"]).get("count") is None
+
+
+@scenario(Lane.SECURE, together=True, is_long=True)
+def clients_avoid_a_trial_and_refuse_unrelated_clusters(stage: Stage) -> None:
+    sites = Sites(stage.cleanup)
+    sites.wait_for_standby()
+    sites.promote("--trial")
+
+    for count, kv in enumerate(new_clients(stage, PRIMARY_PORT, STANDBY_PORT), 1):
+        assert kv.increment("count") == count
+    trial = [*stage.proxy_to([STANDBY_PORT]).endpoints, f"http://127.0.0.1:{STANDBY_PORT}"]
+    for count, driver in enumerate(stage.drivers, 1):
+        assert stage.connect(trial, driver).increment("count") == count
+
+    def write_to_both(driver: Driver) -> None:
+        stage.connect([PLAIN.endpoints[0], f"http://127.0.0.1:{PRIMARY_PORT}"], driver).put(stage.name, "")
+
+    for driver in stage.drivers:
+        assert "belong to different clusters" in error_of(write_to_both, driver).message

@@ -1,3 +1,6 @@
 # Each ClusterFeature that the previous release lacks needs a function use_FEATURE here. older-programs.sh calls them in
 # their order after it has raised the cluster version, while the programs of the previous release are still running.
 # A step uses the feature with `ctl`, which is today's kvctl, or is empty if no client can observe the feature.
+
+use_StaleOnlyStandbys() { :; } # Only a standby behaves differently, and the follower sends no transactions.
+use_TrialPromotions() { :; }   # The script ends with a trial promotion of its standby.

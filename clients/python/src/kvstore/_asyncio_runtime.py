@@ -26,6 +26,7 @@ class AsyncioRuntime(Runtime):
     def __init__(self) -> None:
         super().__init__()
         self.mutex = asyncio.Lock()
+        self.choice_mutex = asyncio.Lock()
         self.write_limiter = WriteLimiter()
         self.pool.expected_requests = self.write_limiter.next_round
         self.batcher = Batcher()

@@ -20,6 +20,7 @@ class BlockingRuntime(Runtime):
     def __init__(self) -> None:
         super().__init__()
         self.mutex = _Mutex()
+        self.choice_mutex = _Mutex()
         self._thread_name = f"kvstore-protected-{id(self):x}"
 
     @staticmethod

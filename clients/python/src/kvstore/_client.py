@@ -255,9 +255,12 @@ class Client(JsonReader):
         query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
         return int((await self._transport.json(Call("count", "GET", f"{self._keyspace}/count", query=query)))["count"])
 
-    def index(self, prefix: Bytes, name: str) -> Index:
-        """Returns an index of the JSON values under the prefix, without contacting the cluster."""
-        return Index(self._transport, prefix, name)
+    def index(self, prefix: Bytes, name: str, *, consistency: Consistency | None = None) -> Index:
+        """Returns an index of the JSON values under the prefix, without contacting the cluster.
+
+        A standby serves its queries only with the consistency "stale". A primary serves every level linearizably.
+        """
+        return Index(self._transport, prefix, name, consistency)
 
     async def indexes(self, prefix: Bytes = b"") -> list[IndexStatus]:
         """Lists the indexes whose prefix starts with this one, and whose records the caller may read."""

@@ -62,6 +62,16 @@ def successor_error() -> KvError:
     return error
 
 
+def unrelated_clusters_error() -> KvError:
+    detail = (
+        "The endpoints belong to different clusters, which share no data. List only the nodes of one cluster and of "
+        "its standby. To find the cause, run kvctl doctor with the same endpoints."
+    )
+    error = KvError("FAILED_PRECONDITION", detail)
+    error.reason = "OTHER_CLUSTER"
+    return error
+
+
 def backlog_error() -> KvError:
     detail = "The write was not sent, because too many earlier writes of this client are waiting. Start fewer at once."
     return KvError("RESOURCE_EXHAUSTED", detail)

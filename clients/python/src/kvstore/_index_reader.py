@@ -5,7 +5,7 @@ from ._call import Call
 from ._index_types import IndexBounds, IndexValue
 from ._reads import read_entry
 from ._transport import Transport
-from ._types import Bytes, Entry, Page
+from ._types import Bytes, Consistency, Entry, Page
 from ._wire import Json, key_query, segment, to_bytes, url_key
 
 _PAGE_SIZE = 1000
@@ -14,11 +14,12 @@ _PAGE_SIZE = 1000
 class IndexReader:
     """Queries an index. `values` are those of its leading fields, and `bounds` restrict the next field."""
 
-    def __init__(self, transport: Transport, prefix: Bytes, name: str) -> None:
+    def __init__(self, transport: Transport, prefix: Bytes, name: str, consistency: Consistency | None = None) -> None:
         self._transport = transport
         self._prefix = to_bytes(prefix)
         self._path = f"{transport.keyspace}/indexes/{segment(name)}"
         self._query = key_query() | {"prefix": url_key(transport.prefix.add_to_prefix(prefix))}
+        self._read_query = self._query | {"consistency": consistency}
 
     async def find(self, *values: IndexValue) -> Entry | None:
         """Returns the first record with these values, which is the only one in a unique index."""
@@ -60,7 +61,7 @@ class IndexReader:
         return int((await self._read("count", _filter(values, bounds)))["count"])
 
     async def _read(self, action: str, body: Json) -> Json:
-        call = Call(f"index.{action}", "POST", f"{self._path}/{action}", body, self._query, is_read=True)
+        call = Call(f"index.{action}", "POST", f"{self._path}/{action}", body, self._read_query, is_read=True)
         return dict(await self._transport.json(call))
 
 

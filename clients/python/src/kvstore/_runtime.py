@@ -43,6 +43,8 @@ class Runtime(ABC):
     """The resources of a client in one process and, for asyncio, in one event loop."""
 
     mutex: AbstractAsyncContextManager[None]
+    choice_mutex: AbstractAsyncContextManager[None]
+    """Held while a new client chooses its cluster, which can include a sign-in under `mutex`."""
     write_limiter: "WriteLimiter | None" = None
     """The blocking client has none, because its number of threads limits its writes in flight."""
     batcher: "Batcher | None" = None

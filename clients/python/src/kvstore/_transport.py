@@ -67,7 +67,7 @@ class Transport:
         self.is_closed = False
         self._has_connected = False
         """Whether any request has received a response, which shows that the client certificate is accepted."""
-        self._discovery = Discovery(lambda call: self._retry(call, settings.attempt_timeout, None), settings.spread)
+        self._discovery = Discovery(self._send_discovery, settings.spread)
         self._batches = BatchRoute(settings, self.keyspace, self._connect_batch) if settings.batching else None
         self._tracer = tracer
         self._token: str | None = None
@@ -173,6 +173,8 @@ class Transport:
     async def _retry(self, call: Call, timeout: float, span: "Span | None") -> Reply:
         body = dumps(call.body) if isinstance(call.body, dict) else call.body or b""
         process, deadline = self.process, _clock.after(call.wait + timeout)
+        if self._discovery.must_choose(process, call):
+            await self._discovery.choose_cluster(process, call, deadline - call.wait)
         attempts = Attempts()
         takeovers = self.takeovers if call.takeovers is None else call.takeovers
         was_sent = False
@@ -233,6 +235,9 @@ class Transport:
             if call.on_retry:
                 call.on_retry()
             await process.runtime.sleep(delay)
+
+    def _send_discovery(self, call: Call, timeout: float | None) -> Awaitable[Reply]:
+        return self._retry(call, self.settings.attempt_timeout if timeout is None else timeout, None)
 
     def _prepare_retry(self, call: Call, error: KvError, token: str | None, attempts: Attempts) -> None:
         """Replaces what a failed attempt has shown to be useless: the token, the sequence number or the site."""
@@ -336,7 +341,7 @@ class Transport:
         if (hint := reply.headers.get(b"kvstore-leader")) and not self.is_closed:
             self._discovery.learn_leader(process, hint)
         # A missing key has the status 404.
-        if (reply.status < 300 or reply.status == 404) and call.path != "tokens" and not self.is_closed:
+        if (reply.status < 300 or reply.status == 404) and call.path not in ("tokens", "nodes") and not self.is_closed:
             self._discovery.refresh_if_due(process, reply.endpoint)
 
     def _interruption(self, call: Call, endpoint: Endpoint, cause: OSError, *, has_response: bool) -> KvError:

@@ -223,7 +223,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         var request = new QueryIndexRequest
         {
             Index = index, Filter = IndexFilters.Of(query), Descending = query.Order == KvScanOrder.Descending,
-            Limit = (uint)query.Size, Cursor = query.Cursor ?? "",
+            Limit = (uint)query.Size, Cursor = query.Cursor ?? "", Consistency = (Consistency)query.Consistency,
             Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
         };
         var firstKey = _topology.TenantIndexes.FirstKeyOf(index, query.Equal);
@@ -245,7 +245,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         var records = KvRange.Prefix(index.Prefix.Memory);
         var request = new CountIndexRequest
         {
-            Index = index, Filter = IndexFilters.Of(query),
+            Index = index, Filter = IndexFilters.Of(query), Consistency = (Consistency)query.Consistency,
             Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
         };
         var firstKey = _topology.TenantIndexes.FirstKeyOf(index, query.Equal);

@@ -44,6 +44,7 @@ internal sealed class DiagnosedNodes(ConnectionTable connections, TopologySource
     protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
     {
+        _topology.AcceptAnyCluster();
         var listed = (await base.ListAsync(timeout, cancellationToken).ConfigureAwait(false)).ToList();
         var mapped = _topology.ListedNodes.Select(node => (node.NodeId, node.ClientAddress));
         // The first map may have arrived after the endpoints were listed in its place.

@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using KvStore.Client.Internal.Transport;
 using KvStore.Protocol;
-using KvStore.Protocol.Problems;
 using KvStore.Protocol.V1;
-using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal.Routing;
 
@@ -16,21 +14,25 @@ namespace KvStore.Client.Internal.Routing;
 /// <param name="seeds">The addresses that the application gave.</param>
 /// <param name="open">Opens a connection whose requests carry a cluster id and a generation.</param>
 /// <param name="account">The client's account, whose token the successor does not accept, or null.</param>
-/// <param name="log">Receives a warning for each endpoint of an unrelated cluster.</param>
 internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>, Func<int?>, NodeConnection> open,
-    SignInCredentials? account, ILogger log)
+    SignInCredentials? account)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The endpoints that have answered for the client's cluster, perhaps under another name.</summary>
-    private readonly ConcurrentDictionary<string, bool> _own = [];
-    private readonly ConcurrentDictionary<string, bool> _reportedAsUnrelated = [];
+    /// <summary>The cluster for which each endpoint has answered, perhaps under another name than its node's.</summary>
+    private readonly ConcurrentDictionary<string, string> _clusterAt = [];
+    /// <summary>The endpoints that, when last asked, led to an open cluster that is unrelated to this one.</summary>
+    private readonly ConcurrentDictionary<(string Address, string ClusterId), bool> _isUnrelated = [];
     private volatile bool _hasSeenOtherSite;
 
     /// <summary>Whether there are several endpoints, and one of them has answered for another cluster.</summary>
     public bool HasSeenOtherSite => _hasSeenOtherSite;
 
-    public void MarkOwn(string address) => _own[address] = true;
+    public void MarkOwn(string address, string clusterId) => _clusterAt[address] = clusterId;
+
+    /// <summary>Whether a search has found an open cluster that neither precedes nor succeeds this one.</summary>
+    public bool HasFoundUnrelated(string clusterId) =>
+        seeds.Any(seed => _isUnrelated.GetValueOrDefault((seed, clusterId)));
 
     /// <summary>Whether the client signs in with a password, whose token no other cluster accepts.</summary>
     public bool UsesPassword => account is { Tokens: null };
@@ -38,9 +40,10 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
     /// <summary>Opens a connection whose requests name no cluster. The caller closes it.</summary>
     public NodeConnection OpenToAnyCluster(string address) => open(address, static () => "", static () => null);
 
-    /// <summary>Returns the endpoints that may belong to another site than the given nodes.</summary>
-    public string[] Outside(IEnumerable<NodeDescriptor> nodes) => seeds.Length == 1 ? []
-        : [.. seeds.Except(nodes.Select(node => node.ClientAddress)).Where(seed => !_own.ContainsKey(seed))];
+    /// <summary>Returns the endpoints that may belong to another site than a cluster and its nodes.</summary>
+    public string[] Outside(string clusterId, IEnumerable<NodeDescriptor> nodes) => seeds.Length == 1 ? []
+        : [.. seeds.Except(nodes.Select(node => node.ClientAddress))
+            .Where(seed => _clusterAt.GetValueOrDefault(seed) != clusterId)];
 
     /// <summary>Returns the map of the successor, or null if none of the endpoints leads to one.</summary>
     public async Task<ClusterMap?> FindAsync(string clusterId, int generation, string[] endpoints)
@@ -51,7 +54,7 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
             var ended = await Task.WhenAny(asked).ConfigureAwait(false);
             if (await ended.ConfigureAwait(false) is { } map)
             {
-                _own.Clear();
+                _clusterAt.Clear();
                 return map;
             }
             asked.Remove(ended);
@@ -62,11 +65,12 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
     private async Task<ClusterMap?> AskAsync(string clusterId, int generation, string address)
     {
         var wanted = clusterId;
-        var connection = open(address, () => wanted, () => generation);
+        var connection = open(address, () => wanted, () => generation == Generations.Trial ? null : generation);
+        _isUnrelated.TryRemove((address, clusterId), out _);
         try
         {
             var map = await TryGetMapAsync().ConfigureAwait(false);
-            if (map is not null) MarkOwn(address);
+            if (map is not null) MarkOwn(address, clusterId);
             if (connection.Reachability.IsOtherCluster && seeds.Length > 1) _hasSeenOtherSite = true;
             if (connection.Reachability.Successor is { } successor)
             {
@@ -91,13 +95,12 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
             catch (Exception e) when (e is RpcException or ObjectDisposedException)
             {
                 // A refusal is the expected answer of a successor. Other failures are reported by the ordinary refresh.
-                if (IsOfUnrelatedCluster(e) && seeds.Length > 1 && _reportedAsUnrelated.TryAdd(address, true))
-                    Log.EndpointOfOtherCluster(log, address, Phrases.ShortId(clusterId));
+                if (IsOfUnrelatedCluster(e)) _isUnrelated[(address, clusterId)] = true;
                 return null;
             }
         }
 
-        bool IsOfUnrelatedCluster(Exception failure) => generation != Generations.Standby
+        bool IsOfUnrelatedCluster(Exception failure) => generation > Generations.Standby
             && failure is RpcException refusal && connection.Reachability is { IsOtherCluster: true, Successor: null }
             && Generations.IsRefusalOfOtherCluster(refusal.Status.Detail);
     }
@@ -108,5 +111,5 @@ internal sealed class SuccessorSearch(string[] seeds, Func<string, Func<string>,
     /// </summary>
     public static bool Succeeds(ClusterMap map, string clusterId, int generation) =>
         Generations.Of(map.Role) > generation && (generation == Generations.Standby
-            ? map.ClusterId != clusterId : map.Role!.PredecessorIds.Contains(clusterId));
+            ? map.ClusterId != clusterId : map.Role?.PredecessorIds.Contains(clusterId) == true);
 }

@@ -36,6 +36,13 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// </summary>
     private static readonly TimeSpan PauseBetweenRefreshes = TimeSpan.FromMilliseconds(20);
 
+    private static readonly Failure UnrelatedClusters = new(ErrorCode.Unavailable,
+        "the endpoints belong to different clusters, which share no data. List only the nodes of one cluster and of "
+        + "its standby. To find the cause, run kvctl doctor with the same endpoints")
+    {
+        IsClusterReplaced = true,
+    };
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<ulong, GroupRoute> _groups = new();
     private Task<Failure?>? _refresh;
@@ -54,6 +61,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// <summary>Whether a node has refused a call because of the cluster's role since the last search.</summary>
     private volatile bool _wasRefused;
     private volatile bool _staysOnStandby;
+    private volatile bool _hasRejectedTrial;
+    private volatile bool _acceptsAnyCluster;
     private volatile int _generation;
     private uint _clusterVersion;
     private Topology _current = Topology.Empty;
@@ -63,13 +72,19 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>
     /// The generation that requests carry. A client of a single site omits generation 0, because its cluster may still
-    /// become a standby.
+    /// become a standby. A client that may list another site always names a generation, which a trial refuses.
     /// </summary>
-    public int? RequiredGeneration => _generation is var own
-        && (own > 0 || (own == 0 && successors.HasSeenOtherSite && Current.ClusterId.Length > 0)) ? own : null;
+    public int? RequiredGeneration => _generation switch
+    {
+        _ when Current.ClusterId.Length == 0 => _hasRejectedTrial ? Generations.Standby : null,
+        > 0 and var own => own,
+        0 when successors.HasSeenOtherSite => 0,
+        Generations.Standby when MayListOtherSite => Generations.Standby,
+        _ => null,
+    };
 
     private bool MayListOtherSite => !_staysOnStandby
-        && (successors.HasSeenOtherSite || successors.Outside(ListedNodes).Length > 0);
+        && (successors.HasSeenOtherSite || successors.Outside(Current.ClusterId, ListedNodes).Length > 0);
 
     public TenantIndexes TenantIndexes { get; private set; } = new([]);
 
@@ -142,14 +157,21 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// <summary>Ends the search for an open site, because the client operates this standby or is disposed.</summary>
     public void StayOnStandby() => _staysOnStandby = true;
 
+    /// <summary>Lets a diagnosis start from any cluster, because it must examine endpoints that disagree.</summary>
+    public void AcceptAnyCluster() => _acceptsAnyCluster = true;
+
     /// <summary>Makes sure that a call which needs no map is not sent to a random one of several sites.</summary>
+    /// <exception cref="KvPreconditionFailedException">The endpoints lead to unrelated clusters.</exception>
     public async Task ChooseSiteAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         if (seeds.Length == 1 || Current.ClusterId.Length > 0) return;
         var wait = TimeSpan.FromTicks(Math.Clamp(limit.Ticks, 0, TimeSpan.TicksPerMinute));
+        var refresh = RefreshAsync();
         // The call itself reports a timeout or a cancellation.
-        await ((Task)RefreshAsync()).WaitAsync(wait, Ambient.Time, cancellationToken)
+        await ((Task)refresh).WaitAsync(wait, Ambient.Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (refresh.IsCompleted && await refresh.ConfigureAwait(false) is { IsClusterReplaced: true } failure)
+            throw FailureTranslation.ToException(failure, failure.Message, KvOutcome.NotApplied);
     }
 
     /// <summary>
@@ -268,27 +290,46 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <summary>Takes the first map from the newest open site among the endpoints.</summary>
-    private async Task BindAsync(ClusterMap map, string address)
+    /// <returns>Null, or the reason why the client must not use the map's cluster.</returns>
+    private async Task<Failure?> BindAsync(ClusterMap map, string address)
     {
-        successors.MarkOwn(address);
-        while (successors.Outside(map.Nodes) is [_, ..] others)
+        successors.MarkOwn(address, map.ClusterId);
+        Task<ClusterMap?>? unfinished = null;
+        while (successors.Outside(map.ClusterId, map.Nodes) is [_, ..] others)
         {
-            var search = successors.FindAsync(map.ClusterId, Generations.Of(map.Role), others);
-            if (map.Role is null or { Kind: ClusterRoleKind.Primary }
+            var generation = Generations.Of(map.Role);
+            var search = successors.FindAsync(map.ClusterId, generation, others);
+            if (generation >= 0 && map.Role is null or { Kind: ClusterRoleKind.Primary }
                 && await Task.WhenAny(search, Ambient.Delay(OtherSiteWait)).ConfigureAwait(false) != search)
             {
-                MergeMap(map);
-                _ = Task.Run(async () => Follow(await search.ConfigureAwait(false)));
+                unfinished = search;
                 break;
             }
             if (await search.ConfigureAwait(false) is not { } successor) break;
             map = successor;
         }
+
+        if (!_acceptsAnyCluster && Current.ClusterId.Length == 0 && Reject(map, address) is { } rejection)
+            return rejection;
         if (!Follow(map)) MergeMap(map);
+        if (unfinished is not null) _ = Task.Run(async () => Follow(await unfinished.ConfigureAwait(false)));
         _ = SearchFromStandbyAsync();
+        return null;
     }
 
-    /// <summary>Keeps looking for the open site, because a client that only reads is never refused.</summary>
+    /// <summary>Returns a failure if the application may mean another cluster than that of the first map.</summary>
+    private Failure? Reject(ClusterMap map, string address)
+    {
+        if (successors.HasFoundUnrelated(map.ClusterId)) return UnrelatedClusters;
+        if (Generations.Of(map.Role) != Generations.Trial || successors.Outside(map.ClusterId, map.Nodes) is [])
+            return null;
+
+        _hasRejectedTrial = true;
+        return new Failure(ErrorCode.Unavailable,
+            $"{address}: this cluster was promoted as a trial, and serves only clients that list no other endpoints");
+    }
+
+    /// <summary>Keeps looking for the open site, because a standby does not refuse stale reads.</summary>
     private async Task SearchFromStandbyAsync()
     {
         while (_generation == Generations.Standby && MayListOtherSite)
@@ -354,7 +395,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         {
             var hadSlowNode = failure is { HasSlowNode: true };
             failure = await AskAsync(addresses).ConfigureAwait(false);
-            if (failure is null) break;
+            if (failure is null or { IsClusterReplaced: true }) break;
             if (hadSlowNode) failure = failure with { HasSlowNode = true };
         }
         if (await FollowSuccessorAsync(hasAnswered: failure is null).ConfigureAwait(false)) failure = null;
@@ -391,6 +432,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         }
         // All nodes have the same users, so an authentication failure at one node applies to all of them.
         if (failures.Find(f => f.Code == ErrorCode.Unauthenticated) is { } stranger) return stranger;
+        if (failures.Find(f => f.IsClusterReplaced) is { } unrelated) return unrelated;
         // A transient failure takes precedence, because an unreachable node may recover.
         return (failures.Find(f => !f.IsFinal) ?? failures[0]) with
         {
@@ -443,7 +485,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             var map = await MapOfAsync(address).ConfigureAwait(false);
             if (map.Ranges.Count == 0)
                 return new Failure(ErrorCode.Unavailable, $"{address}: the cluster is not initialized yet");
-            if (Current.ClusterId.Length == 0) await BindAsync(map, address).ConfigureAwait(false);
+            if (Current.ClusterId.Length == 0 && await BindAsync(map, address).ConfigureAwait(false) is { } rejection)
+                return rejection;
             // The client may have chosen another site than this node's.
             return Learn(map, address) is { } foreign && !isFirst ? foreign : null;
         }

@@ -76,7 +76,7 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
     public async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, RequestContext context)
     {
         var keyspace = keyspaces.Of(context);
-        revisions.RequireOpen(keyspace);
+        await revisions.RequireOpenAsync(keyspace, context).ConfigureAwait(false);
         var lease = await FindAsync(keyspace, request, context).ConfigureAwait(false);
         var response = new LeaseTimeToLiveResponse { Header = headers.Of(keyspace), ID = request.ID, TTL = -1 };
         if (lease is null) return response;
@@ -88,6 +88,7 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
     public async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, RequestContext context)
     {
         var keyspace = keyspaces.Of(context);
+        await revisions.RequireOpenAsync(keyspace, context).ConfigureAwait(false);
         var response = new LeaseLeasesResponse();
         var list = new Native.LeaseListRequest { Keyspace = keyspace.Name };
         do
@@ -114,7 +115,7 @@ internal sealed class EtcdLeaseService(NestedCalls native, EtcdKeyspaces keyspac
         {
             // Refuse renewals while the keyspace is being migrated from etcd, because a migrated lease would be
             // reported as expired.
-            revisions.RequireOpen(keyspace);
+            await revisions.RequireOpenAsync(keyspace, context).ConfigureAwait(false);
             var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
             // Look up each lease's TTL, because a native renewal does not return it. The TTL cannot be cached, because
             // the lease id may have been reused with a different one.

@@ -42,6 +42,7 @@ internal static class IndexQueryEndpoints
     private static async Task QueryAsync(HttpCall call, QueryIndexRequest request)
     {
         request.Index = call.Target.ReadIndex();
+        request.Consistency = call.Target.ReadConsistency();
         var page = await call.CallAsync<QueryIndexRequest, QueryIndexResponse>(request).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
@@ -59,6 +60,7 @@ internal static class IndexQueryEndpoints
     private static async Task CountAsync(HttpCall call, CountIndexRequest request)
     {
         request.Index = call.Target.ReadIndex();
+        request.Consistency = call.Target.ReadConsistency();
         var result = await call.CallAsync<CountIndexRequest, CountIndexResponse>(request).ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {

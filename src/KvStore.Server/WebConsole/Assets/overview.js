@@ -29,11 +29,14 @@ function verdictOf({ problems, nodes, groups }) {
 
 /** @param {Standby} standby */
 function standbyBanner({ role, sourceClusterId, appliedAt, lagSeconds }) {
+  if (role === "trial")
+    return h("p", "banner accent", h("strong", {}, "This cluster was promoted as a trial."), " It is not the primary.");
   const title = role === "standby" ? `This cluster is a standby of ${sourceClusterId.slice(0, 8)}.`
     : role === "promoting" ? "This cluster is being promoted." : "This cluster is read-only.";
   const progress = role !== "standby" ? [] : appliedAt === null ? [" It has no complete copy yet."]
     : [" It has applied all changes until ", timeCell(appliedAt), `, and is ${duration((lagSeconds ?? 0) * 1000)} behind.`];
-  return h("p", "banner accent", h("strong", {}, title), " It refuses writes.", ...progress);
+  const reads = role === "read-only" ? "" : " Its data may be outdated, so browse keys on the primary.";
+  return h("p", "banner accent", h("strong", {}, title), " It refuses writes.", ...progress, reads);
 }
 
 /** @param {NodeInfo[]} nodes */
