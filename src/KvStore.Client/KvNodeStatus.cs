@@ -36,7 +36,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     public KvEncryptionStatus? Encryption { get; init; }
 
     /// <summary>
-    /// The version of the node's .NET runtime, such as <c>10.0.13</c>. It is null for releases before 0.7.0.
+    /// The version of the node's .NET runtime, such as <c>10.0.16</c>. It is null for releases before 0.7.0.
     /// </summary>
     public string? RuntimeVersion { get; init; }
 
