@@ -1,4 +1,5 @@
-# docker build -t kvstore . && docker run -p 127.0.0.1:7101:7101 -v kvstore:/data kvstore
+# For a trial without TLS or authentication (docs/operating/containers.md):
+#   docker build -t kvstore . && docker run -e KVSTORE_Insecure=true -p 127.0.0.1:7101:7101 -v kvstore:/data kvstore
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev
 WORKDIR /source
@@ -17,7 +18,7 @@ USER $APP_UID
 VOLUME /data
 EXPOSE 7101 7201 7301
 ENV PATH=/opt/kvstore/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-# The node accepts plain-text connections from anyone who can reach it. Publish its ports on trusted networks only.
+# These addresses are not loopback, so the node starts only with Tls=required or Insecure=true.
 ENV KVSTORE_DataDirectory=/data KVSTORE_ClientAddress=0.0.0.0:7101 KVSTORE_PeerAddress=0.0.0.0:7201 \
-    KVSTORE_HttpAddress=0.0.0.0:7301 KVSTORE_Insecure=true
+    KVSTORE_HttpAddress=0.0.0.0:7301
 ENTRYPOINT ["/opt/kvstore/bin/KvStore.Server"]

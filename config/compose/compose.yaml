@@ -1,6 +1,7 @@
 # Three nodes, Prometheus with the alerts and Grafana with the dashboard, on one machine:
 #   docker compose -f config/compose/compose.yaml up -d
 #   kvctl --endpoints http://10.77.1.1:7101 put a 1            Grafana: http://127.0.0.1:3000
+# This is a trial. The nodes have neither TLS nor authentication, so publish ports only on 127.0.0.1.
 name: kvstore
 
 x-node: &node
@@ -19,17 +20,17 @@ services:
   node-1:
     <<: *node
     build: ../..
-    environment: { KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "1" }
+    environment: { KVSTORE_Insecure: "true", KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "1" }
     volumes: ["./cluster.json:/cluster.json:ro", "node-1:/data"]
     networks: { nodes: { ipv4_address: 10.77.1.1 } }
   node-2:
     <<: *node
-    environment: { KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "2" }
+    environment: { KVSTORE_Insecure: "true", KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "2" }
     volumes: ["./cluster.json:/cluster.json:ro", "node-2:/data"]
     networks: { nodes: { ipv4_address: 10.77.1.2 } }
   node-3:
     <<: *node
-    environment: { KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "3" }
+    environment: { KVSTORE_Insecure: "true", KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "3" }
     volumes: ["./cluster.json:/cluster.json:ro", "node-3:/data"]
     networks: { nodes: { ipv4_address: 10.77.1.3 } }
 

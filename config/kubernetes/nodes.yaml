@@ -36,7 +36,6 @@ spec:
             - { name: DOTNET_PROCESSOR_COUNT, value: "2" }
             - { name: KVSTORE_Token, value: change-me }
             - { name: KVSTORE_Tls, value: required }
-            - { name: KVSTORE_Insecure, value: "false" }
             - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
             - { name: KVSTORE_TlsCertificateFile, value: "/tls/node-$(KVSTORE_NodeId).crt" }
             - { name: KVSTORE_TlsKeyFile, value: "/tls/node-$(KVSTORE_NodeId).key" }

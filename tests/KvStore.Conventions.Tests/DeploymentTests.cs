@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace KvStore.Conventions.Tests;
@@ -44,6 +45,22 @@ public sealed class DeploymentTests
         var build = Assert.Single(Lines("config/compose/compose.yaml"),
             line => line.TrimStart().StartsWith("build:", StringComparison.Ordinal));
         Assert.StartsWith("    build:", build, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_image_does_not_allow_plain_text_by_itself() =>
+        Assert.DoesNotContain(Lines("Dockerfile"),
+            line => line is not ['#', ..] && line.Contains("Insecure", StringComparison.OrdinalIgnoreCase));
+
+    [Theory]
+    [InlineData("Dockerfile", @"(?<=Insecure=true.* -p )\S+")]
+    [InlineData("docs/operating/containers.md", @"(?<=Insecure=true.* -p )\S+")]
+    [InlineData("config/compose/compose.yaml", @"(?<=ports: .*"")[\d.:]+(?="")")]
+    public void A_trial_publishes_its_ports_on_loopback(string file, string pattern)
+    {
+        var ports = Lines(file).SelectMany(line => Regex.Matches(line, pattern)).ToList();
+        Assert.NotEmpty(ports);
+        Assert.All(ports, port => Assert.StartsWith("127.0.0.1:", port.Value, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -18,7 +18,8 @@ unset KVSTORE_IN_CONTAINER_TEST KVSTORE_SERVER
 
 # The script reads the last stage of the Dockerfile, whose base image sets APP_UID.
 export APP_UID=1654
-stage=$(sed -e ':join' -e '/\\$/N; s/\\\n//; t join' "$root/Dockerfile" | tac | sed '/^FROM /q' | tac)
+joined() { sed -e ':join' -e '/\\$/N; s/\\\n//; t join' "$1"; }
+stage=$(joined "$root/Dockerfile" | tac | sed '/^FROM /q' | tac)
 instruction() { sed -n "s/^$1 //p" <<<"$stage"; }
 mapfile -t environment < <(instruction ENV | xargs -n 1)
 user=$(instruction USER | sed "s/\$APP_UID/$APP_UID/")
@@ -81,8 +82,9 @@ run() {
     chroot --userspec="$user:$user" "$image" "${entry[@]}" >"$home/log" 2>&1 &
   echo $! >"$home/pid"
 }
+# ready [ARGUMENT OF curl...]: waits until the node is ready.
 ready() {
-  until curl -sf http://localhost:8301/readyz >/dev/null; do kill -0 "$(cat "$home/pid")" 2>/dev/null || fail "the node has ended"; read -rt 0.1 <> <(:) || true; done
+  until curl -sf "${@:-http://localhost:8301/readyz}" >/dev/null; do kill -0 "$(cat "$home/pid")" 2>/dev/null || fail "the node has ended"; read -rt 0.1 <> <(:) || true; done
 }
 stop() {
   kill "$(cat "$home/pid")"
@@ -92,6 +94,35 @@ stop() {
 at() { local endpoint=$1; shift; KVCTL_ENDPOINTS=http://$endpoint "$kvctl" "$@"; }
 # inside COMMAND...: runs the command in the container, like `docker exec`.
 inside() { ip netns exec node env -i HOME=/tmp "${environment[@]}" chroot --userspec="$user:$user" "$image" "$@"; }
+
+# variables_of NAME: prints the variables that the manual passes to the container with this name.
+variables_of() { joined "$root/docs/operating/containers.md" | grep -e "--name $1 " | grep -oP '(?<= -e )\S+'; }
+# refused CODE: waits until the container has exited with this code.
+refused() {
+  local code=0; wait "$(cat "$home/pid")" || code=$?
+  same $code "$1"
+}
+
+# Without TLS, the image needs the same consent as the program.
+run
+refused 2
+grep -q "set Insecure = true .* upgrade steps of 0.10.0" "$home/log" || fail "the node does not name the remedy"
+
+# A member of a cluster with TLS, as the manual shows.
+mapfile -t member < <(variables_of node-1)
+"$kvctl" cert create ca --cluster shop --directory "$image/node" >/dev/null
+"$kvctl" cert create node 1 --host 10.77.0.2 --directory "$image/node" >/dev/null
+"$kvctl" cert create client app --directory "$image/node" >/dev/null
+echo '{"Founders":[{"NodeId":1,"ClientAddress":"10.77.0.2:7101","PeerAddress":"10.77.0.2:7201"}]}' >"$image/node/cluster.json"
+chown -R "$user" "$image/node"
+run "${member[@]}"
+ready --cacert "$image/node/ca.crt" https://10.77.0.2:7301/readyz
+same "$("$kvctl" --endpoints https://10.77.0.2:7101 --ca "$image/node/ca.crt" --cert "$image/node/client-app.crt" put a 1)" "revision 1"
+stop
+find "$image/data" -mindepth 1 -delete
+
+# All further containers are the manual's trial.
+mapfile -t -O ${#environment[@]} environment < <(variables_of kvstore)
 
 # Create lost+found, to simulate a volume that is the root of an ext4 file system.
 mkdir -m 700 "$image/data/lost+found"
@@ -135,7 +166,6 @@ stop
 chown -R 0:0 "$image/data"
 chmod -R go-w "$image/data"
 run
-code=0; wait "$(cat "$home/pid")" || code=$?
-same $code 1
+refused 1
 same "$(grep -vc ' info: ' "$home/log")" 1
 grep -q "^the data directory /data cannot be used: .*Permission denied" "$home/log" || fail "the node does not say why"

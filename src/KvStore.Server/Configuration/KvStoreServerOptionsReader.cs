@@ -210,6 +210,7 @@ public static class KvStoreServerOptionsReader
             if (!IPAddress.IsLoopback(endPoint.Address))
                 throw reader.Bad(key,
                     "without mandatory TLS, a node binds only loopback addresses; set Tls = required, or set Insecure "
-                    + "= true to accept plain-text connections from the network");
+                    + "= true to accept plain-text connections from the network (for the container image, see the "
+                    + "upgrade steps of 0.10.0)");
     }
 }

@@ -92,7 +92,8 @@ public sealed class OptionsReaderTests : IDisposable
         "command line: ElectionTimeoutMinMilliseconds = '150': expected at least twice HeartbeatMilliseconds (100)")]
     [InlineData("--PeerListenAddress", "0.0.0.0:7201",
         "command line: PeerListenAddress = '0.0.0.0:7201': without mandatory TLS, a node binds only loopback "
-        + "addresses; set Tls = required, or set Insecure = true to accept plain-text connections from the network")]
+        + "addresses; set Tls = required, or set Insecure = true to accept plain-text connections from the network "
+        + "(for the container image, see the upgrade steps of 0.10.0)")]
     [InlineData("--LeaseMebibytesMax", "0",
         "command line: LeaseMebibytesMax = '0': expected a whole number of mebibytes from 1 to 65536, or one with a "
         + "unit, such as 64MiB or 1GiB")]
@@ -104,7 +105,8 @@ public sealed class OptionsReaderTests : IDisposable
     [InlineData("--Insecure", "maybe", "command line: Insecure = 'maybe': expected true or false")]
     [InlineData("--ClientAddress", "0.0.0.0:7101",
         "command line: ClientAddress = '0.0.0.0:7101': without mandatory TLS, a node binds only loopback addresses; "
-        + "set Tls = required, or set Insecure = true to accept plain-text connections from the network")]
+        + "set Tls = required, or set Insecure = true to accept plain-text connections from the network "
+        + "(for the container image, see the upgrade steps of 0.10.0)")]
     public void A_wrong_setting_is_refused_in_one_line_that_names_source_key_value_and_what_was_expected(string key,
         string value, string message)
     {

@@ -84,7 +84,6 @@ spec:
             {{- if $.Values.standby.enabled }}
             - { name: KVSTORE_BootstrapAsStandby, value: "true" }
             {{- end }}
-            - { name: KVSTORE_Insecure, value: "false" }
             - { name: KVSTORE_Tls, value: required }
             - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
             - { name: KVSTORE_TlsCertificateFile, value: /tls/tls.crt }
