@@ -41,6 +41,7 @@ public static class KvStoreAspireHosting
             .WithAddress("HttpAddress", KvStoreResource.HttpEndpointName, "http", null)
             .WithEnvironment(context => context.EnvironmentVariables["KVSTORE_DataDirectory"] = resource.DataDirectory
                 ?? context.ExecutionContext.Services.GetRequiredService<TemporaryData>().DirectoryOf(resource))
+            .WithEnvironment("KVSTORE_ConsoleRemoteKeys", "true")
             .WithHttpHealthCheck("/readyz", endpointName: KvStoreResource.HttpEndpointName);
     }
 

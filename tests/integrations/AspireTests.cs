@@ -40,6 +40,8 @@ public sealed class AspireTests : IDisposable
             var node = await app.ResourceNotifications.WaitForResourceHealthyAsync("kv", _limit.Token);
             temporary = node.Snapshot.EnvironmentVariables.Single(v => v.Name == "KVSTORE_DataDirectory").Value!;
             Assert.True(Directory.Exists(temporary));
+            Assert.Contains(node.Snapshot.EnvironmentVariables,
+                variable => variable is { Name: "KVSTORE_ConsoleRemoteKeys", Value: "true" });
 
             var environment = new EnvironmentCallbackContext(builder.ExecutionContext, api);
             foreach (var step in api.Annotations.OfType<EnvironmentCallbackAnnotation>().TakeLast(1))

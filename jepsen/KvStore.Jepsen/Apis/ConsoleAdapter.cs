@@ -4,7 +4,7 @@ using KvStore.Jepsen.Apis.Bodies;
 
 namespace KvStore.Jepsen.Apis;
 
-/// <summary>The API of the web console. Its writes need the setting ConsoleWrites.</summary>
+/// <summary>The API of the web console. It needs the settings ConsoleRemoteKeys and ConsoleWrites.</summary>
 internal sealed class ConsoleAdapter(HttpPort port) : IApi
 {
     private const string Root = "/console/api";

@@ -41,5 +41,6 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
         // elections.
         ["ElectionTimeoutMinMilliseconds"] = 1500, ["ElectionTimeoutMaxMilliseconds"] = 3000,
     }.Select(each => (each.Key, Value: each.Value.ToString(CultureInfo.InvariantCulture)))
+        .Append((Key: "ConsoleRemoteKeys", Value: "true"))
         .Append((Key: "ConsoleWrites", Value: "true")).ToDictionary(each => $"KVSTORE_{each.Key}", each => each.Value);
 }

@@ -39,6 +39,7 @@ internal sealed record NodeConfig(int NodeId, string DataDirectory, string Clien
 {
     /// <summary>An empty node reserves two segments, which would take 128 MiB with the default size.</summary>
     public int WalSegmentMebibytes { get; init; } = 12;
+    public bool ConsoleRemoteKeys { get; init; } = true;
     public bool ConsoleWrites { get; init; } = true;
     public string? Token { get; init; }
     public List<InitialMemberConfig>? Founders { get; init; }

@@ -76,11 +76,11 @@ public sealed record KvStoreServerOptions
     public bool ConsoleEnabled { get; init; }
 
     /// <summary>Whether the console can change keys in a cluster without users.</summary>
-    [Setting("Allows the console to change keys in a cluster without users. With users, their permissions decide.")]
+    [Setting("Allows the console to change keys in a cluster without users. Needs `ConsoleRemoteKeys`.")]
     public bool ConsoleWrites { get; init; }
 
-    /// <summary>Whether the console shows keys to unauthenticated browsers on other machines.</summary>
-    [Setting("Allows the console to show keys to browsers on other machines although `Tls` is not `required`.")]
+    /// <summary>Whether the console shows keys in a cluster without users.</summary>
+    [Setting("Allows the console to show keys in a cluster without users, to local and remote browsers alike.")]
     public bool ConsoleRemoteKeys { get; init; }
 
     /// <summary>The comma-separated host names under which browsers open the console without TLS.</summary>

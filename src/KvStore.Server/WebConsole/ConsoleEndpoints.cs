@@ -145,8 +145,8 @@ internal sealed class ConsoleEndpoints
         var refusal = call.Needs switch
         {
             ConsoleAccessLevel.Nothing => null,
-            ConsoleAccessLevel.Keys => _policy.WhyKeysAreHidden(http),
-            _ => _policy.WhyReadOnly(http),
+            ConsoleAccessLevel.Keys => _policy.WhyKeysAreHidden,
+            _ => _policy.WhyReadOnly,
         };
         if (refusal is not null) throw ConsolePolicy.Forbidden(refusal);
         HttpExchange.Of(http).IsThrottledOnce = true;

@@ -1,4 +1,3 @@
-using System.Net;
 using KvStore.Server.Configuration;
 using KvStore.Server.Http;
 using Microsoft.AspNetCore.Http;
@@ -33,25 +32,18 @@ internal sealed class ConsolePolicy(KvStoreServerOptions options, Func<bool> has
             throw new ConsoleRefusedException(StatusCodes.Status400BadRequest, "Expected a POST request with JSON.");
     }
 
-    /// <summary>Returns why this request may not see keys, lock names or range bounds, or null if it may.</summary>
-    public string? WhyKeysAreHidden(HttpContext http) =>
-        options.Tls == TlsMode.Required || hasUsers() || http.Connection.ClientCertificate is not null
-        || options.ConsoleRemoteKeys || IsLocal(http)
-            ? null
-            : "Without TLS, the console shows keys only on loopback. The setting ConsoleRemoteKeys allows more.";
+    /// <summary>
+    /// Why the console hides keys, lock names and range bounds, or null if only the authorizer decides. The connection
+    /// plays no part, because its address and its certificate may be those of a proxy.
+    /// </summary>
+    public string? WhyKeysAreHidden => hasUsers() || options.ConsoleRemoteKeys
+        ? null
+        : "Without users, the console shows keys only if the setting ConsoleRemoteKeys is true. "
+            + "See the upgrade steps of 0.10.0.";
 
-    /// <summary>Returns why this request may not write, or null if only the authorizer decides.</summary>
-    public string? WhyReadOnly(HttpContext http) => WhyKeysAreHidden(http) ?? (hasUsers() || options.ConsoleWrites
+    /// <summary>Why the console refuses writes, or null if only the authorizer decides.</summary>
+    public string? WhyReadOnly => WhyKeysAreHidden ?? (hasUsers() || options.ConsoleWrites
         ? null : "Without users, the console is read-only. The setting ConsoleWrites allows changes.");
 
     public static ConsoleRefusedException Forbidden(string message) => new(StatusCodes.Status403Forbidden, message);
-
-    /// <summary>
-    /// A reverse proxy also connects from loopback, so a request is local only if it shows no sign of a proxy.
-    /// </summary>
-    private static bool IsLocal(HttpContext http) =>
-        http.Connection.RemoteIpAddress is { } remote && IPAddress.IsLoopback(remote)
-        && (http.Request.Host.Host == "localhost"
-            || (IPAddress.TryParse(http.Request.Host.Host, out var host) && IPAddress.IsLoopback(host)))
-        && !http.Request.Headers.Keys.Any(name => name.Contains("Forwarded", StringComparison.OrdinalIgnoreCase));
 }

@@ -69,7 +69,7 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthen
         var rights = name is null ? null : RightsOf(http);
         return new SessionView(node.Id.Value, name, TokenOf(http) is not null, rights?.Admin != AdminPermissions.None,
             rights?.Admin.HasFlag(AdminPermissions.Users)
-            ?? true, policy.WhyKeysAreHidden(http), policy.WhyReadOnly(http),
+            ?? true, policy.WhyKeysAreHidden, policy.WhyReadOnly,
             [
                 .. map.Ranges.Select(range => range.Keyspace).Distinct()
                     .Where(keyspace => keyspace != "system" && rights?.Readable(keyspace).Count != 0),

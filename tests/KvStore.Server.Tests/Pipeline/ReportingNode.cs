@@ -30,7 +30,7 @@ public sealed class ReportingNode : IAsyncLifetime
         Home.Loggers = _log;
         Home.Options = Etcd.Data.EtcdNode.WithLongTimeouts(Home.Options) with
         {
-            ConsoleEnabled = true, BalanceNewCluster = false,
+            ConsoleEnabled = true, ConsoleRemoteKeys = true, BalanceNewCluster = false,
         };
         await Home.InitializeAsync();
     }

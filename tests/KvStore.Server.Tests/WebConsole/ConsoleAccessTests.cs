@@ -5,6 +5,7 @@ using KvStore.Client.Users;
 using KvStore.Protocol.Problems;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
+using KvStore.Server.WebConsole;
 
 namespace KvStore.Server.Tests.WebConsole;
 
@@ -20,33 +21,50 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
     [InlineData("keys", "Sec-Fetch-Site", "same-site", HttpStatusCode.Forbidden)]
     [InlineData("overview", "Host", "rebound.example", HttpStatusCode.Forbidden)]
     [InlineData("overview", "Host", "console.example", HttpStatusCode.OK)]
-    [InlineData("keys", "Host", "console.example", HttpStatusCode.Forbidden)]
-    [InlineData("keys", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "Host", "console.example", HttpStatusCode.OK)]
+    [InlineData("keys", "Host", "rebound.example", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.OK)]
     [InlineData("key-sizes", null, null, HttpStatusCode.OK)]
-    [InlineData("key-sizes", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("ranges", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("locks", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("indexes", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("records", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("query-index", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("top", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("slow", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("inspect", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("events", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.OK)]
     [InlineData("write", null, null, HttpStatusCode.Forbidden)]
     [InlineData("delete-prefix", null, null, HttpStatusCode.Forbidden)]
-    [InlineData("queues", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
-    [InlineData("queue", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
     [InlineData("requeue-dead-letters", null, null, HttpStatusCode.Forbidden)]
     [InlineData("delete-dead-letters", null, null, HttpStatusCode.Forbidden)]
     [InlineData("unknown", null, null, HttpStatusCode.NotFound)]
-    public async Task A_call_is_allowed_by_its_origin_host_and_address(string call, string? header, string? value,
+    public async Task A_call_is_allowed_by_its_origin_and_host(string call, string? header, string? value,
         HttpStatusCode expected)
     {
         using var request = fixture.Call(call, "{}");
         if (header is not null) request.Headers.Add(header, value);
         using var response = await fixture.Http.SendAsync(request);
         Assert.Equal(expected, response.StatusCode);
+    }
+
+    /// <summary>A request through a proxy on the node's machine can look exactly like these.</summary>
+    [Fact]
+    public async Task Without_users_or_the_setting_a_caller_on_loopback_sees_no_keys()
+    {
+        string[] withoutKeys = ["session", "sign-in", "sign-out", "overview", "charts", "events", "users"];
+        var node = new SingleNode();
+        node.Options = node.Options with { ConsoleEnabled = true, ConsoleWrites = true };
+        try
+        {
+            await node.InitializeAsync();
+            foreach (var path in ConsoleEndpoints.Paths)
+            {
+                using var json = new StringContent("{}", Encoding.UTF8, "application/json");
+                using var response =
+                    await fixture.Http.PostAsync(new Uri($"http://{node.Options.HttpAddress}{path}"), json);
+                var text = await response.Content.ReadAsStringAsync();
+
+                var isHidden = response.StatusCode == HttpStatusCode.Forbidden
+                    && text.Contains("ConsoleRemoteKeys", StringComparison.Ordinal);
+                Assert.Equal((path, !withoutKeys.Contains(Path.GetFileName(path))), (path, isHidden));
+            }
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
     }
 
     [Theory]
@@ -190,7 +208,10 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
 
         public async Task InitializeAsync()
         {
-            Node.Options = Node.Options with { ConsoleEnabled = true, ConsoleHosts = "console.example" };
+            Node.Options = Node.Options with
+            {
+                ConsoleEnabled = true, ConsoleRemoteKeys = true, ConsoleHosts = "console.example",
+            };
             await Node.InitializeAsync();
         }
 
