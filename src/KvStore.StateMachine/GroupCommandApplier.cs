@@ -184,6 +184,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta) return Refused;
         var mismatch = new CommandResult(CommandStatus.Mismatch, default);
+        if (command.SignedOutUser != 0 && ClusterFeature.SignOuts.IsEnabledAt(entry.ClusterVersion))
+            return _users.WithSignOut(command.SignedOutUser) is { } signedOut ? SetUsers(signedOut) : mismatch;
         if (command.Identity is null && command.Revision != _users.State.Revision) return mismatch;
         if (command.Revocations is { } list)
         {
@@ -200,6 +202,11 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         }
         if ((command.Identity is { } seen ? _users.WithIdentity(seen) : _users.After(command)) is not { } next)
             return mismatch;
+        return SetUsers(next);
+    }
+
+    private CommandResult SetUsers(UserTable next)
+    {
         Volatile.Write(ref _users, next);
         var state = _users.State;
         hash.Change(StateChangeKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);

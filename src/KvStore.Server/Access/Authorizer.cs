@@ -27,6 +27,7 @@ internal static class Authorizer
             "a client certificate is required because the cluster has no users"),
         ForeignLock = new(NodeErrorCode.PermissionDenied,
             "the user who granted the lease may not write a lock that the lease claims"),
+        SignedOut = new(NodeErrorCode.TokenExpired, "the user has signed out of the console; sign in again"),
         NoRule = new(NodeErrorCode.PermissionDenied, "the call is denied because no authorization rule covers it"),
         NotSignedIn = new(NodeErrorCode.Unauthenticated,
             "authentication is required: present a user certificate, or sign in with a user name and password over "
@@ -97,10 +98,13 @@ internal static class Authorizer
         _ => null,
     };
 
-    /// <summary>Returns the refusal of a credential that has lapsed without any change to the user table.</summary>
+    /// <summary>Returns the refusal of a credential that has lapsed, although its holder may still be a user.</summary>
     private static NodeError? LapseOf(in SecurityState state, Caller caller)
     {
         if (caller.Token?.ExpiresAt <= state.Now) return TokenErrors.Expired;
+        if (caller.Session is { } session && PermissionsOf(state.Users, caller) is { } rights
+            && !session.IsOpenFor(rights.User.Id, state.Users))
+            return SignedOut;
         if (!caller.IsNodeRemovedFrom(state.Map)) return null;
         // The client of a forwarded call is not at fault, and should try another node.
         return new NodeError(caller.IsForwarded ? NodeErrorCode.Unavailable : NodeErrorCode.Unauthenticated,

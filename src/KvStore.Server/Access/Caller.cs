@@ -19,6 +19,9 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// <summary>The token of an <see cref="CallerKind.External"/> caller.</summary>
     public VerifiedToken? Token { get; init; }
 
+    /// <summary>The session of a caller who presented the cookie of the web console.</summary>
+    public ConsoleSession? Session { get; init; }
+
     /// <summary>For a <see cref="CallerKind.BadToken"/> of an identity provider, the reason for refusing it.</summary>
     public NodeError? TokenRefusal { get; init; }
 

@@ -45,7 +45,7 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
             named?.Name ?? CommonName(certificate), address);
     }
 
-    /// <param name="token">A token of the cluster or of an issuer, or null if the caller has none.</param>
+    /// <param name="token">A token of the cluster or of an issuer, the console's cookie, or null.</param>
     public async ValueTask<Caller> IdentifyAsync(IncomingRequest request, string? token)
     {
         var caller = ByCertificate(request);
@@ -69,11 +69,18 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
         if (token is null || !request.HasTls
             || await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false) != SecurityMode.Users)
             return caller;
-        if (TokenVerifier.HasJwtForm(token))
-            return await issuedTokens.IdentifyAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
-        return tokens.Read(token, gate.LastUsers) is var (name, stamp)
-            ? new Caller(CallerKind.Token, name, caller.Address) { Stamp = stamp }
-            : new Caller(CallerKind.BadToken, "", caller.Address);
+        if (ConsoleSession.Unseal(token, gate.LastUsers) is not var (session, inner))
+            return await ByTokenAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
+        var signedIn = await ByTokenAsync(inner, caller.Address, request.Aborted).ConfigureAwait(false);
+        return signedIn with { Session = session };
+    }
+
+    private ValueTask<Caller> ByTokenAsync(string token, string address, CancellationToken cancellationToken)
+    {
+        if (TokenVerifier.HasJwtForm(token)) return issuedTokens.IdentifyAsync(token, address, cancellationToken);
+        return new(tokens.Read(token, gate.LastUsers) is var (name, stamp)
+            ? new Caller(CallerKind.Token, name, address) { Stamp = stamp }
+            : new Caller(CallerKind.BadToken, "", address));
     }
 
     private Caller ByCertificate(IncomingRequest request)

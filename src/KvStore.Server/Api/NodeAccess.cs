@@ -44,6 +44,7 @@ internal sealed class NodeAccess : IDisposable
         Metrics = new MetricsAccess(Gate, Callers, signIns);
         EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);
         Passwords = passwords;
+        Changes = changes;
         Users = new UsersService(node, Gate, changes, passwords, signIns, tokens, EtcdAccounts,
             new CertificateRevocations(node, ranges, changes, tls));
     }
@@ -56,6 +57,7 @@ internal sealed class NodeAccess : IDisposable
     public LockAccessRules Claims { get; }
     public MetricsAccess Metrics { get; }
     public UsersService Users { get; }
+    public UserChanges Changes { get; }
     public EtcdAccounts EtcdAccounts { get; }
     public EtcdTokens EtcdTokens { get; }
     public Passwords Passwords { get; }

@@ -145,7 +145,7 @@ internal sealed class ApiStage : IAsyncDisposable
         if (!_environment.Options.ConsoleEnabled) return null;
         var gate = _access.Gate;
         var policy = new ConsolePolicy(_environment.Options, () => !gate.LastUsers.IsEmpty);
-        var sessions = new ConsoleSessions(_node, gate, _access.Callers, policy);
+        var sessions = new ConsoleSessions(_node, gate, _access.Callers, _access.Changes, policy);
         return new ConsoleEndpoints(policy, sessions, _api.Pipeline, _api.Nested, _node.RequestFailures);
     }
 }

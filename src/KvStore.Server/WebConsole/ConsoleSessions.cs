@@ -1,7 +1,10 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Accounts;
 using KvStore.Server.Http;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 using Microsoft.AspNetCore.Authentication.Cookies;
@@ -15,10 +18,11 @@ namespace KvStore.Server.WebConsole;
 internal sealed record SessionView(ulong Node, string? User, bool MaySignOut, bool MaySeeCluster, bool MaySeeUsers,
     string? WhyKeysAreHidden, string? WhyReadOnly, string[] Keyspaces);
 
-/// <summary>Keeps a signed-in user's token in a cookie, and describes that user's permissions.</summary>
-internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthenticator callers, ConsolePolicy policy)
+/// <summary>Starts and ends each <see cref="ConsoleSession"/>, and describes its user's permissions.</summary>
+internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthenticator callers, UserChanges changes,
+    ConsolePolicy policy)
 {
-    private const string SignInPath = "/console/api/sign-in";
+    private const string SignInPath = "/console/api/sign-in", SignOutPath = "/console/api/sign-out";
 
     /// <summary>An identity provider's token can be larger than a browser allows for one cookie.</summary>
     private static readonly ChunkingCookieManager Cookies = new();
@@ -31,27 +35,39 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthen
     public async Task SignInAsync(HttpContext http, ConsoleCalls calls, string name, string password)
     {
         var response = await calls.Users.SignInAsync(new() { Name = name, Password = password }, ConsoleCalls.Options);
-        Keep(http, response.Token, TimeSpan.FromMilliseconds(response.TtlMs));
+        await StartAsync(http, name, response.Token, TimeSpan.FromMilliseconds(response.TtlMs)).ConfigureAwait(false);
     }
 
     /// <summary>Signs in with an identity provider's token. The session lasts until that token expires.</summary>
     public async Task SignInAsync(HttpContext http, string token)
     {
         var caller = await callers.IdentifyAsync(HttpExchange.Of(http), token).ConfigureAwait(false);
-        if (caller.Token is null && caller.TokenRefusal is null)
+        if (caller is { Token: null, TokenRefusal: null } or { Session: not null })
             throw new ConsoleRefusedException(StatusCodes.Status401Unauthorized,
                 "Expected a JWT of a trusted issuer. Tokens need TLS and a cluster with users.");
         var access = new AccessRequest(SignInPath, Scope.User) { Subject = caller.Name };
         if (await gate.DecideAsync(caller, access, http.RequestAborted).ConfigureAwait(false) is { } refusal)
             throw new NodeException(refusal);
-        Keep(http, token, maxAge: null);
+        await StartAsync(http, caller.Name, token, maxAge: null).ConfigureAwait(false);
     }
 
-    public Task SignOutAsync(HttpContext http)
+    /// <summary>Ends all sessions of the user on all nodes. The cookie is deleted even if that fails.</summary>
+    public async Task SignOutAsync(HttpContext http)
     {
         Cookies.DeleteCookie(http, _cookie, Cookie(maxAge: null));
         http.Response.StatusCode = StatusCodes.Status204NoContent;
-        return Task.CompletedTask;
+        try
+        {
+            var caller = await callers.IdentifyAsync(HttpExchange.Of(http), TokenOf(http)).ConfigureAwait(false);
+            if (caller.Session is { } session)
+                await EndAsync(caller, session, http.RequestAborted).ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw new ConsoleRefusedException(StatusCodes.Status503ServiceUnavailable,
+                "This browser is signed out, but a copy of its cookie may stay valid until it expires or you sign out "
+                + $"again. The cluster did not record the sign-out: {e.Message}");
+        }
     }
 
     /// <exception cref="RpcException">The cluster has users, and the caller is not signed in.</exception>
@@ -84,10 +100,34 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthen
     private UserPermissions? RightsOf(HttpContext http) =>
         HttpExchange.Of(http).Caller is { } caller ? Authorizer.PermissionsOf(gate.LastUsers, caller) : null;
 
-    private void Keep(HttpContext http, string token, TimeSpan? maxAge)
+    private async Task StartAsync(HttpContext http, string name, string token, TimeSpan? maxAge)
     {
-        Cookies.AppendResponseCookie(http, _cookie, token, Cookie(maxAge));
+        // A sign-out that this node has not applied yet would end the new session. The wait is limited, because the
+        // overview is needed most while the cluster has no quorum.
+        await gate.RefreshAsync(http.RequestAborted).AsTask()
+            .WaitAsync(ConsoleCalls.NodeTimeout, Ambient.Time, http.RequestAborted)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        var users = gate.LastUsers;
+        var userId = users.FindUser(name)?.Id ?? users.FindIdentity(name)?.Id
+            ?? throw new NodeException(Authorizer.InvalidToken);
+        var cookie = new ConsoleSession(userId, users.State.Revision).Seal(token, users);
+        Cookies.AppendResponseCookie(http, _cookie, cookie, Cookie(maxAge));
         http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    /// <exception cref="NodeException">The session may still be open.</exception>
+    private async Task EndAsync(Caller caller, ConsoleSession session, CancellationToken cancellationToken)
+    {
+        var access = new AccessRequest(SignOutPath, Scope.User) { Subject = caller.Name, MayExceedRateLimit = true };
+        var refusal = await gate.DecideAsync(caller, access, cancellationToken).ConfigureAwait(false);
+        // The cookie of a session that has already ended must not end the user's newer sessions.
+        if (refusal?.Code is NodeErrorCode.TokenExpired or NodeErrorCode.Unauthenticated) return;
+        if ((refusal ?? node.Map?.Check(ClusterFeature.SignOuts)) is { } error) throw new NodeException(error);
+
+        // The change is refused only if the user no longer exists, which ends the session too.
+        var change = new ChangeUsers { SignedOutUser = session.UserId };
+        await changes.TryProposeAsync(change, context: null).ConfigureAwait(false);
     }
 
     private static async Task<string?> NameAsync(ConsoleCalls calls)

@@ -35,6 +35,8 @@ internal sealed class UserTable(UsersState state)
         state.EtcdAuth.ToDictionary(auth => auth.Keyspace, auth => new EtcdAuthTable(auth));
     private readonly Dictionary<string, IdentityRecord> _identities = state.Identities.ToDictionary(each => each.Name);
     private readonly HashSet<string> _revokedKeys = [.. state.Revocations?.Keys.Select(key => key.KeyHash) ?? []];
+    private readonly Dictionary<uint, ulong> _signOuts =
+        state.SignOuts.ToDictionary(signOut => signOut.UserId, signOut => signOut.Revision);
 
     public UsersState State => state;
 
@@ -62,6 +64,9 @@ internal sealed class UserTable(UsersState state)
     public IdentityRecord? FindIdentity(string name) => _identities.GetValueOrDefault(name);
 
     public bool IsRevoked(string keyHash) => _revokedKeys.Contains(keyHash);
+
+    /// <summary>Whether the user has signed out of the web console after this revision of the table.</summary>
+    public bool HasSignedOutSince(uint userId, ulong revision) => _signOuts.GetValueOrDefault(userId) > revision;
 
     /// <summary>Returns the user's permissions, or null if the user does not exist.</summary>
     public UserPermissions? RightsOf(string name)
@@ -103,6 +108,22 @@ internal sealed class UserTable(UsersState state)
         return ExternalIdentities.TryRecord(next, seen) ? new UserTable(next) : null;
     }
 
+    /// <summary>
+    /// Returns the next revision of the table, in which the user's console sessions have ended. Returns null if no user
+    /// or identity has the id. Ids are never reused, so the sign-outs of deleted users are dropped.
+    /// </summary>
+    public UserTable? WithSignOut(uint userId)
+    {
+        HashSet<uint> existing = [.. _usersById.Keys, .. state.Identities.Select(identity => identity.Id)];
+        if (!existing.Contains(userId)) return null;
+
+        var next = new UsersState(state) { Revision = state.Revision + 1 };
+        next.SignOuts.Clear();
+        next.SignOuts.AddRange(state.SignOuts.Where(old => old.UserId != userId && existing.Contains(old.UserId)));
+        next.SignOuts.Add(new SignOutRecord { UserId = userId, Revision = next.Revision });
+        return new UserTable(next);
+    }
+
     /// <summary>Returns the next revision of the table, with the change applied.</summary>
     public UserTable After(ChangeUsers change)
     {
@@ -110,6 +131,7 @@ internal sealed class UserTable(UsersState state)
         {
             Revision = state.Revision + 1, LastUserId = state.LastUserId,
             EtcdAuth = { state.EtcdAuth }, EtcdRevision = state.EtcdRevision, Revocations = state.Revocations,
+            SignOuts = { state.SignOuts },
             TokenKey = IsEmpty ? change.TokenKey : state.TokenKey,
             ChangeIds = { state.ChangeIds.Append(change.ChangeId).TakeLast(ChangeIdsKept) },
         };

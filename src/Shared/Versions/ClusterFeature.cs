@@ -74,6 +74,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature Indexes = new(6, "an index");
     public static readonly ClusterFeature Issuers = new(6, "trusting an issuer of tokens");
     public static readonly ClusterFeature Revocations = new(6, "revoking a certificate");
+    public static readonly ClusterFeature SignOuts = new(10, "ending a console session on all nodes");
     public static readonly ClusterFeature OmittedValues = new(6, "an update that omits its value");
     /// <summary>
     /// Large results of idempotency keys are reduced to digests, and a split gives each part only its own keys.

@@ -4,3 +4,6 @@
 
 use_StaleOnlyStandbys() { :; } # Only a standby behaves differently, and the follower sends no transactions.
 use_TrialPromotions() { :; }   # The script ends with a trial promotion of its standby.
+
+# Only the web console signs out.
+use_SignOuts() { :; }
