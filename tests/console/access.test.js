@@ -4,9 +4,51 @@ import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import { click, Cluster, listed, signIn, sized } from "./cluster.js";
 import { issuer, requestToken, startProvider } from "./provider.js";
+import { startProxy } from "./proxy.js";
 
 /** @type {Cluster} */
 let cluster;
+
+/** @param {import("playwright-core").Page} page @param {string} token */
+async function signInWithToken(page, token) {
+  await page.getByLabel("Or a token").fill(token);
+  await page.keyboard.press("Enter");
+}
+
+describe("a cluster without users behind a proxy", () => {
+  before(async () => {
+    cluster = await Cluster.start(["--nodes", "1"], { KVSTORE_ConsoleRemoteKeys: "false" });
+    await cluster.kvctl("put", "plan", "secret");
+  });
+  after(() => cluster.stop());
+
+  test("a request that looks local gets no value", async context => {
+    const proxy = await startProxy(cluster.origin, false);
+    context.after(proxy.stop);
+    const response = await fetch(`${proxy.origin}/console/api/key`, {
+      method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ key: btoa("plan") }),
+    });
+    assert.equal(response.status, 403);
+    assert.match(await response.text(), /ConsoleRemoteKeys/);
+  });
+
+  test("a browser sees the overview, and keys only with the setting of kvctl local", async context => {
+    const proxy = await startProxy(cluster.origin, true), page = await cluster.browser.newPage();
+    context.after(proxy.stop);
+    page.setDefaultTimeout(90_000);
+    await page.goto(proxy.origin);
+    await page.getByRole("link", { name: "Node 1" }).first().waitFor();
+    await page.goto(`${proxy.origin}/#/keys?key=plan`);
+    await page.getByText("only if the setting ConsoleRemoteKeys is true").waitFor();
+
+    // The node ignores an empty variable, and reads its configuration file.
+    Object.assign(cluster.options.env, { KVSTORE_ConsoleRemoteKeys: "" });
+    await cluster.kvctl("local", "restart", "1");
+    await page.reload();
+    await page.getByLabel("Value").getByText("secret").waitFor();
+    await page.close();
+  });
+});
 
 describe("a cluster with TLS", () => {
   before(async () => { cluster = await Cluster.start(["--secure", "--nodes", "1"]); });
@@ -102,8 +144,7 @@ describe("a cluster with TLS", () => {
       await cluster.kvctl("local", "restart", "1");
 
       const page = await cluster.open("keys");
-      await page.getByLabel("Or a token").fill(token);
-      await page.keyboard.press("Enter");
+      await signInWithToken(page, token);
       await page.getByText("sso:shop on node 1").waitFor();
       await listed(page).waitFor();
       assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
@@ -113,9 +154,71 @@ describe("a cluster with TLS", () => {
     }
   });
 
+  test("a sign-out ends a token's session for a copy of the cookie, and the token signs in again", async context => {
+    const provider = await startProvider("third");
+    context.after(() => once(provider.close(), "close"));
+    await cluster.kvctl("issuer", "trust", "sso", "--url", issuer, "--audience", "urn:kvstore");
+    const token = await requestToken("urn:kvstore", "read"), page = await cluster.open("keys");
+    await signInWithToken(page, token);
+    await listed(page).waitFor();
+    const storageState = await page.context().storageState();
+    assert.ok(storageState.cookies.every(cookie => !cookie.value.includes(token)));
+    const copy = await cluster.open("keys?live=1", { storageState });
+    await copy.locator(".changes[aria-live]").waitFor({ state: "attached" });
+
+    await click(page, "Sign out");
+    await copy.getByText("the user has signed out").waitFor();
+    await signInWithToken(page, token);
+    await listed(page).waitFor();
+    await Promise.all([page.close(), copy.close()]);
+  });
+
+  test("an expired session asks for a sign-in, and keeps the open edit", async context => {
+    const provider = await startProvider("fourth");
+    context.after(() => once(provider.close(), "close"));
+    await cluster.kvctl("issuer", "trust", "sso", "--url", issuer, "--audience", "urn:kvstore");
+    await cluster.kvctl("issuer", "grant", "sso", "admin", "--claim", "scope=write");
+    const lasting = await requestToken("urn:kvstore", "write");
+    const page = await cluster.open("keys?prefix=app/");
+    await signInWithToken(page, lasting);
+    await click(page, "New key");
+    await page.getByRole("textbox", { name: "Key" }).fill("app/size");
+    await page.getByLabel("Value").fill("large");
+
+    // A brief session replaces the first one only now, so that a slow machine has time for the edit.
+    const statuses = await page.evaluate(async token => {
+      const post = (/** @type {string} */ name, /** @type {object} */ query) => fetch(`/console/api/${name}`,
+        { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(query) });
+      const signedIn = await post("sign-in", { token }), watch = await post("follow", {});
+      // The watch ends when the session expires.
+      await watch.text();
+      return [signedIn.status, watch.status];
+    }, await requestToken("urn:kvstore", "write brief"));
+    assert.deepEqual(statuses, [204, 200]);
+    await click(page, "Save");
+    await page.getByRole("dialog").getByText("the token has expired").waitFor();
+
+    await signInWithToken(page, lasting);
+    await click(page, "Save");
+    await listed(page).getByText("size").waitFor();
+    assert.equal(await cluster.kvctl("get", "app/size"), "large");
+    await page.close();
+  });
+
+  test("a client certificate signs in without a form", async () => {
+    await cluster.kvctl("cert", "create", "client", "ann", "--directory", ".kvstore/certs");
+    const files = `${cluster.directory}/.kvstore/certs/client-ann`;
+    const page = await cluster.open("keys",
+      { clientCertificates: [{ origin: cluster.origin, certPath: `${files}.crt`, keyPath: `${files}.key` }] });
+    await page.getByText("ann on node 1").waitFor();
+    await listed(page).waitFor();
+    assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
+    assert.equal(await page.getByRole("button", { name: /^Sign (in|out)$/ }).count(), 0);
+    await page.close();
+  });
+
   test("kvctl revokes a certificate", async () => {
     const certificate = ".kvstore/certs/client-ann.crt";
-    await cluster.kvctl("cert", "create", "client", "ann", "--directory", ".kvstore/certs");
     await cluster.kvctl("cert", "revoke", certificate);
     assert.match(await cluster.kvctl("cert", "revocations"), /client\s+ann\s+[0-9a-f]{64}/);
     await assert.rejects(cluster.kvctl("--cert", certificate, "get", "app/colour"),

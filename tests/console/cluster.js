@@ -107,5 +107,8 @@ export const sized = (page, name, size) => page.getByRole("list", { name: "Keys"
 /** @param {import("playwright-core").Page} page @param {string} name */
 export const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
 
+/** Clicks a button of the open question. @param {import("playwright-core").Page} page @param {string} name */
+export const answer = (page, name) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+
 /** @param {import("playwright-core").Page} page */
 export const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");

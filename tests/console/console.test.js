@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, before, describe, test } from "node:test";
-import { click, Cluster, listed } from "./cluster.js";
+import { answer, click, Cluster, listed } from "./cluster.js";
 
 /** @type {Cluster} */
 let cluster;
@@ -160,7 +161,7 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
-  test("an edit keeps the TTL, and a conflict overwrites nothing and keeps a new lease", async () => {
+  test("an edit keeps the TTL, and a conflict overwrites nothing", async () => {
     await cluster.kvctl("put", "edit/price", '{"cents":12345678901234567890}', "--ttl", "1h");
     const page = await cluster.open("keys?prefix=edit/");
     await listed(page).press("Enter");
@@ -180,15 +181,113 @@ describe("a cluster without users", () => {
     await page.getByText("Conflict:").waitFor();
     assert.equal(await cluster.kvctl("get", "edit/price"), "theirs");
 
-    // The editor opens on a key that never expires, and another client then attaches a lease.
+    // The TTL that the editor wanted to keep is gone.
+    await click(page, "Overwrite");
+    await page.getByText("Choose an expiry").waitFor();
     await click(page, "Cancel");
     await page.getByLabel("Value").getByText("theirs").waitFor();
+    await page.close();
+  });
+
+  test("an overwrite saves the expiry on screen, and the conflict shows the other one", async () => {
+    await cluster.kvctl("put", "clash/a", "permanent");
+    const lease = await cluster.kvctl("lease", "grant", "1h");
+    const page = await cluster.open("keys?prefix=clash/&key=clash/a");
+    for (const { options, theirs, choice, saved } of [
+      { options: ["--ttl", "5h"], theirs: "expires in 5 h", choice: null, saved: /^3 B$/ },
+      { options: ["--lease", lease], theirs: "expires with the lease", choice: null, saved: /^3 B$/ },
+      { options: ["--lease", lease], theirs: "expires with the lease", choice: "Keep the lease", saved: /lease [\da-f]+$/ },
+    ]) {
+      await click(page, "Edit");
+      await cluster.kvctl("put", "clash/a", "theirs", ...options);
+      await page.getByLabel("Value").fill("own");
+      await click(page, "Save");
+      await page.getByText(`now, and ${theirs}`).waitFor();
+      assert.equal(await page.getByLabel("Expiry").inputValue(), "never");
+      if (choice) await page.getByLabel("Expiry").selectOption(choice);
+      await click(page, "Overwrite");
+      assert.match(await page.getByText(/^3 B/).innerText(), saved);
+    }
+    await page.close();
+  });
+
+  test("an edit is discarded only after a question", async () => {
+    await cluster.import([["draft/a", "first"], ["draft/b", "second"]]);
+    const page = await cluster.open("keys?prefix=draft/");
+    await page.getByRole("link", { name: "a", exact: true }).click();
     await click(page, "Edit");
-    await cluster.kvctl("put", "edit/price", "leased", "--lease", await cluster.kvctl("lease", "grant", "1h"));
-    await page.getByLabel("Value").fill("own");
-    await click(page, "Save");
-    await click(page, "Overwrite");
-    assert.match(await page.getByText(/^3 B/).innerText(), /lease [\da-f]+$/);
+    await page.getByLabel("Value").fill("unsaved");
+    const address = page.url();
+    for (const leave of [
+      () => page.getByRole("link", { name: "b", exact: true }).click(), () => click(page, "New key"), () => page.goBack(),
+      () => page.getByRole("link", { name: "Locks" }).click(), () => page.getByLabel("Keyspace").selectOption("etcd"),
+    ]) {
+      await leave();
+      await answer(page, "Cancel");
+      await page.locator("dialog").waitFor({ state: "detached" });
+      await page.waitForURL(address);
+      assert.equal(await page.getByLabel("Value").inputValue(), "unsaved");
+      assert.equal(await page.getByLabel("Keyspace").inputValue(), "default");
+    }
+    const [question] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
+    await question.dismiss();
+
+    await page.getByRole("link", { name: "b", exact: true }).click();
+    await answer(page, "Discard");
+    await page.getByLabel("Value").getByText("second").waitFor();
+    await page.close();
+  });
+
+  test("the deletion of a prefix asks again if the count has changed, and reports its result", async () => {
+    const added = randomInt(1, 50);
+    await cluster.import([["grow/a", "v"], ["grow/b", "v"], ["grow/c", "v"]]);
+    const page = await cluster.open("keys?prefix=grow/");
+    await click(page, "Delete prefix");
+    await page.getByText("Delete 3 keys under grow/ in the keyspace default?").waitFor();
+    await cluster.import(Array.from({ length: added }, (_, n) => [`grow/${n}`, "v"]));
+    await answer(page, "Delete");
+    await page.getByText(`nothing was deleted. Delete ${3 + added} keys under grow/`).waitFor();
+    assert.equal(await cluster.kvctl("get", "grow/a"), "v");
+    await answer(page, "Delete");
+    await page.getByText(`Deleted ${3 + added} keys under grow/ in the keyspace default.`).waitFor();
+    await page.close();
+  });
+
+  test("a question does not outlive its page, and the page names its keyspace", async () => {
+    await cluster.kvctl("put", "back/default", "v");
+    await cluster.kvctl("put", "back/etcd", "v", "--keyspace", "etcd");
+    const page = await cluster.open("keys?keyspace=default&prefix=back/");
+    await listed(page).waitFor();
+    await page.goto(`${cluster.origin}/#/keys?keyspace=etcd&prefix=back/`);
+    await listed(page).getByText("etcd").waitFor();
+    await click(page, "Delete prefix");
+    await page.getByText("Delete 1 key under back/ in the keyspace etcd?").waitFor();
+    await page.goBack();
+    await listed(page).getByText("default").waitFor();
+    assert.equal(await page.getByRole("dialog").count(), 0);
+
+    await page.goto(`${cluster.origin}/#/keys?keyspace=missing`);
+    await page.locator(".banner").waitFor();
+    assert.equal(await page.getByLabel("Keyspace").inputValue(), "missing");
+    await page.close();
+  });
+
+  test("a repeated click runs an action once", async () => {
+    await cluster.import([["twice/a", "v"]]);
+    const page = await cluster.open("keys?prefix=twice/");
+    await listed(page).waitFor();
+    const counts = await page.getByRole("button", { name: "Delete prefix" }).evaluate(button => {
+      const send = window.fetch, calls = /** @type {string[]} */ ([]);
+      window.fetch = (url, options) => (calls.push(`${url}`), send(url, options));
+      // The second click of a double click is ignored, and so is any click while the action runs.
+      const clickAndCount = async (/** @type {number} */ detail) => {
+        button.dispatchEvent(new MouseEvent("click", { detail }));
+        await new Promise(resolve => setTimeout(resolve));
+        return calls.filter(url => url.endsWith("/count")).length;
+      };
+      return clickAndCount(2).then(async first => [first, await clickAndCount(1), await clickAndCount(1)]);
+    });
+    assert.deepEqual(counts, [0, 1, 1]);
     await page.close();
   });
 
@@ -205,8 +304,8 @@ describe("a cluster without users", () => {
     await click(page, "Save");
     await page.getByRole("link", { name: "new" }).waitFor();
     await click(page, "Delete prefix");
-    await page.getByText("Delete 11 keys under tree/159/?").waitFor();
-    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await page.getByText("Delete 11 keys under tree/159/ in the keyspace default?").waitFor();
+    await answer(page, "Delete");
     await page.getByText("There are no keys here.").waitFor();
     assert.equal((await cluster.kvctl("scan", "tree/")).split("\n").length, 590);
     await page.close();
@@ -273,7 +372,7 @@ describe("a cluster without users", () => {
     await page.getByRole("row", { name: "1 0 now <b>mail 1" }).waitFor();
     await page.getByRole("row", { name: /^1 0 0 2 \d/ }).waitFor();
     await click(page, "Delete all");
-    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await answer(page, "Delete");
     await page.getByText("Dead letters deleted: 2.").waitFor();
     assert.equal(await cluster.kvctl("scan", "queue/mails/jobs"), "queue/mails/jobs/1\t<b>mail 1");
     await page.close();

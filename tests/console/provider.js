@@ -1,4 +1,5 @@
 // A real OpenID provider on loopback, which issues JWT access tokens to the client "shop".
+// A token with the scope "brief" expires after 10 s.
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
@@ -12,13 +13,13 @@ export async function startProvider(kid) {
   const server = new Provider(issuer, {
     jwks: { keys: [{ ...key, kid }] },
     clients: [{ client_id: "shop", client_secret: "secret", grant_types: ["client_credentials"], response_types: [] }],
-    ttl: { ClientCredentials: 3600 },
+    ttl: { ClientCredentials: (_, token) => token.scope?.includes("brief") ? 10 : 3600 },
     features: {
       devInteractions: { enabled: false },
       clientCredentials: { enabled: true },
       resourceIndicators: {
         enabled: true,
-        getResourceServerInfo: (_, audience) => ({ audience, scope: "read write", accessTokenFormat: "jwt" }),
+        getResourceServerInfo: (_, audience) => ({ audience, scope: "read write brief", accessTokenFormat: "jwt" }),
       },
     },
   }).listen(Number(new URL(issuer).port), "127.0.0.1");

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the web console in Chromium, and checks the types of its scripts and lints them.
-# usage: tests/scripts/console.sh [long]    the long form has sign-in, the other pages and the checker's report
+# usage: tests/scripts/console.sh [long]    the long form has sign-in, a proxy, the other pages and the checker's report
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$(dirname "$0")/../console"

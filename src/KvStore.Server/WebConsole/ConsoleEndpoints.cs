@@ -71,7 +71,7 @@ internal sealed class ConsoleEndpoints
         ["write"] = (ConsoleAccessLevel.Writes, r => r.SendAsync(
             r.Keys.WriteAsync(r.Query.Key, r.Query.Value, r.Query.Revision, r.Query.TtlMs), Json.Boolean)),
         ["delete-prefix"] = (ConsoleAccessLevel.Writes, r =>
-            r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key), Json.Int64)),
+            r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key, r.Query.Count), Json.PrefixDeletion)),
     };
 
     private readonly ConsolePolicy _policy;

@@ -20,11 +20,12 @@ namespace KvStore.Server.WebConsole;
 /// <param name="Id">The dead letter to change, or the scheduled job at which a page starts.</param>
 /// <param name="All">Whether to change all dead letters of the queue instead.</param>
 /// <param name="Token">An identity provider's token, to sign in without a name and a password.</param>
+/// <param name="Count">The number of keys whose deletion the user has confirmed.</param>
 internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<byte> Key = default,
     ReadOnlyMemory<byte> From = default, byte[]? Value = null, ulong Revision = 0, string Name = "",
     string Password = "", ulong? TtlMs = null, ulong? Node = null, TopOrder Order = TopOrder.Operations,
     ClusterEventKind? Kind = null, ushort Minutes = 15, string Prefix = "", string Id = "", bool All = false,
-    string? Token = null, QueryCondition?[]? Conditions = null, bool Descending = false);
+    string? Token = null, QueryCondition?[]? Conditions = null, bool Descending = false, long Count = 0);
 
 /// <summary>The JSON of the console's API, which Assets/types.d.ts mirrors. Bytes are base64.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectNullableAnnotations = true,
@@ -37,6 +38,7 @@ internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<
 [JsonSerializable(typeof(KeyPage))]
 [JsonSerializable(typeof(KeySizesView))]
 [JsonSerializable(typeof(KeyHistory))]
+[JsonSerializable(typeof(PrefixDeletion))]
 [JsonSerializable(typeof(RecordPage))]
 [JsonSerializable(typeof(ChangeView[]))]
 [JsonSerializable(typeof(IndexView[]))]

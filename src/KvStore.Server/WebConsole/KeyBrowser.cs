@@ -3,6 +3,7 @@ using Grpc.Core;
 using KvStore.Protocol.V1;
 using Microsoft.AspNetCore.Http;
 using KeyBounds = KvStore.Storage.Engine.KeyBounds;
+using TransactionLimits = KvStore.StateMachine.Transactions.TransactionLimits;
 
 namespace KvStore.Server.WebConsole;
 
@@ -18,6 +19,9 @@ internal sealed record KeyVersion(ReadOnlyMemory<byte> Value, string Revision, u
 
 /// <param name="Versions">Newest first. Empty if the key does not exist.</param>
 internal sealed record KeyHistory(List<KeyVersion> Versions);
+
+/// <param name="Keys">The number of keys that were deleted, or else the number that the prefix has now.</param>
+internal sealed record PrefixDeletion(bool IsDeleted, long Keys);
 
 /// <summary>Lists, reads and changes the keys of one keyspace.</summary>
 internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
@@ -76,18 +80,8 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
 
     public Task<long> CountAsync(ReadOnlyMemory<byte> prefix) => CountAsync(prefix, KeyBounds.Prefix(prefix.Span).End);
 
-    public async Task<long> CountAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
-    {
-        var request = new ScanRequest { Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), CountOnly = true };
-        var count = 0L;
-        do
-        {
-            var page = await calls.Kv.ScanAsync(request, ConsoleCalls.Options);
-            (count, request.Resume) = (count + (long)page.Count, page.Next);
-        }
-        while (!request.Resume.IsEmpty);
-        return count;
-    }
+    public async Task<long> CountAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) =>
+        (await CountPagesAsync(start, end).ConfigureAwait(false)).Sum(page => (long)page.Count);
 
     /// <summary>Writes or deletes a key if it still has the given revision.</summary>
     /// <param name="ttlMs">Null keeps the key's lease or TTL. Any other value replaces them, and 0 sets none.</param>
@@ -114,18 +108,50 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
         return (await calls.Kv.TransactionAsync(request, ConsoleCalls.Options)).Succeeded;
     }
 
-    /// <summary>Deletes a folder atomically, and returns the number of keys.</summary>
-    public async Task<long> DeletePrefixAsync(ReadOnlyMemory<byte> prefix)
+    /// <summary>Deletes a folder atomically, if it still has the number of keys that the user has confirmed.</summary>
+    public async Task<PrefixDeletion> DeletePrefixAsync(ReadOnlyMemory<byte> prefix, long confirmed)
     {
         if (prefix.Span is not [.., (byte)'/'])
             throw new ConsoleRefusedException(StatusCodes.Status400BadRequest, "The prefix must end with '/'.");
+
         var (start, end) = KeyBounds.Prefix(prefix.Span);
+        var pages = await CountPagesAsync(start, end).ConfigureAwait(false);
+        var count = pages.Sum(page => (long)page.Count);
+        if (count != confirmed) return new PrefixDeletion(IsDeleted: false, count);
+
         var request = new TransactionRequest
         {
             Keyspace = keyspace,
             Success = { new TransactionOperation { Delete = new() { Key = Bytes(start), End = Bytes(end) } } },
         };
-        return (long)(await calls.Kv.TransactionAsync(request, ConsoleCalls.Options)).Results[0].Delete.Deleted;
+        // The condition excludes keys that are created after the count. Revisions of different ranges are not
+        // comparable, and the condition examines each key a second time, so it does not fit every prefix.
+        var counted = pages[0].Header;
+        var isInOneRange = pages.TrueForAll(page => page.Header.RangeId == counted.RangeId);
+        if (isInOneRange && count < TransactionLimits.KeysVisitedMax / 2)
+            request.Compares.Add(new Compare
+            {
+                Key = Bytes(start), End = Bytes(end), Relation = CompareRelation.LessOrEqual,
+                CreateRevision = counted.Revision,
+            });
+
+        var response = await calls.Kv.TransactionAsync(request, ConsoleCalls.Options);
+        return response.Succeeded
+            ? new PrefixDeletion(IsDeleted: true, (long)response.Results[0].Delete.Deleted)
+            : new PrefixDeletion(IsDeleted: false, await CountAsync(start, end).ConfigureAwait(false));
+    }
+
+    private async Task<List<ScanResponse>> CountPagesAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    {
+        var request = new ScanRequest { Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), CountOnly = true };
+        var pages = new List<ScanResponse>();
+        do
+        {
+            pages.Add(await calls.Kv.ScanAsync(request, ConsoleCalls.Options));
+            request.Resume = pages[^1].Next;
+        }
+        while (!request.Resume.IsEmpty);
+        return pages;
     }
 
     /// <summary>Returns the first keys of an interval. The result is empty only if the interval is.</summary>

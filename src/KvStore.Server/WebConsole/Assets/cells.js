@@ -60,9 +60,13 @@ export function goToBox(label, goTo) {
 
 /** @param {Session} session @param {string} keyspace @param {string} path The page to open in another keyspace. */
 export function keyspaceChooser(session, keyspace, path) {
-  const chooser = h("select", { ariaLabel: "Keyspace" },
-    ...session.keyspaces.map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
-  chooser.onchange = () => location.hash = addressOf(path, { keyspace: chooser.value });
+  // The chooser always shows the keyspace in which this page acts, also while the next page is not open yet.
+  const chooser = h("select", { ariaLabel: "Keyspace" }, ...[...new Set([...session.keyspaces, keyspace])]
+    .map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
+  chooser.onchange = () => {
+    location.hash = addressOf(path, { keyspace: chooser.value });
+    chooser.value = keyspace;
+  };
   return chooser;
 }
 

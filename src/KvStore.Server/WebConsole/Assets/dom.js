@@ -31,9 +31,25 @@ export const card = (title, ...children) => h("section", "card", h("h2", {}, tit
 /** @param {string} text */
 export const note = text => h("p", "muted", text);
 
-/** @param {string} label @param {() => unknown} action @param {string} className */
-export const button = (label, action, className = "") =>
-  h("button", { type: "button", onclick: action, className }, label);
+/**
+ * A button that ignores clicks while its action runs. It also ignores the second click of a double click, whose first
+ * click may have moved this button under the pointer.
+ * @param {string} label @param {() => unknown} action @param {string} className
+ */
+export function button(label, action, className = "") {
+  let isRunning = false;
+  /** @param {MouseEvent} event */
+  const onclick = async event => {
+    if (isRunning || event.detail > 1) return;
+    isRunning = true;
+    try {
+      await action();
+    } finally {
+      isRunning = false;
+    }
+  };
+  return h("button", { type: "button", onclick, className }, label);
+}
 
 /**
  * Links that choose between views.
@@ -59,18 +75,30 @@ export function table(headings, rows) {
 
 /**
  * Asks before a destructive action.
- * @param {string} question @param {string} label @returns {Promise<boolean>}
+ * @param {string} question @param {string} label
+ * @param {AbortSignal} [signal] Cancels the question, which must not outlive the page that asks it.
  */
-export function confirmAction(question, label) {
-  /** @type {HTMLDialogElement} */
-  const dialog = h("dialog", {}, h("p", {}, question), h("div", "toolbar",
-    button("Cancel", () => dialog.close()), button(label, () => dialog.close("yes"), "danger")));
+export const confirmAction = (question, label, signal) =>
+  openDialog(question, close => [button("Cancel", () => close(false)), button(label, () => close(true), "danger")], signal);
+
+/** Shows a message until the user closes it. @param {string} message */
+export const showNotice = message => openDialog(message, close => [button("Close", () => close(false))]);
+
+/**
+ * @param {string} text @param {(close: (answer: boolean) => void) => Child[]} buttons @param {AbortSignal} [signal]
+ * @returns {Promise<boolean>}
+ */
+async function openDialog(text, buttons, signal) {
+  if (signal?.aborted) return false;
+  const dialog = h("dialog", {}, h("p", {}, text));
+  dialog.append(h("div", "toolbar", ...buttons(answer => dialog.close(answer ? "yes" : ""))));
+  signal?.addEventListener("abort", () => dialog.close(), { once: true });
   document.body.append(dialog);
   dialog.showModal();
-  return new Promise(resolve => dialog.addEventListener("close", () => {
-    dialog.remove();
-    resolve(dialog.returnValue === "yes");
-  }));
+
+  await new Promise(resolve => dialog.addEventListener("close", resolve));
+  dialog.remove();
+  return dialog.returnValue === "yes";
 }
 
 /** @param {Child[]} children @returns {(Node | string)[]} */

@@ -1,8 +1,9 @@
 import { ApiError, call, messageOf } from "./api.js";
 import { button, confirmAction, h, note } from "./dom.js";
 import { diff } from "./diff.js";
-import { ExpiryField } from "./expiry-field.js";
+import { describeExpiry, ExpiryField } from "./expiry-field.js";
 import { duration, fromHex, indentJson, readable, size, toBinary, toHex, toText, visible } from "./format.js";
+import { trackEdit } from "./unsaved-edit.js";
 
 /** Shows one key with its history, and edits it. */
 export class KeyPanel {
@@ -83,37 +84,49 @@ export class KeyPanel {
   #edit(heading, key, version) {
     this.#isEditing = true;
     const value = atob(version?.value ?? ""), expiry = new ExpiryField(version);
-    let revision = version?.revision ?? "0";
     // A text area changes line endings and hides control characters, so such values are edited as bytes.
     const text = toText(value), isText = text !== null && visible(text, "\n\t") === text;
     const editor = h("textarea", { ariaLabel: "Value", rows: 12, spellcheck: false, value: isText ? text : toHex(value) });
-    const problem = h("div", { role: "alert" });
-    /** @param {Child[]} content */
-    const warn = (...content) => problem.replaceChildren(h("div", "banner warning", ...content));
-    const save = async () => {
-      const binary = isText ? toBinary(editor.value) : fromHex(editor.value);
+    // A conflict has a place of its own, so that it stays visible while the user corrects the input.
+    const problem = h("div"), conflictBanner = h("div");
+    /** @param {string} message */
+    const warn = message => problem.replaceChildren(h("div", "banner warning", message));
+
+    /** @param {{ key: string, revision: string }} [conflict] The version that the user has agreed to overwrite. */
+    const save = async conflict => {
+      const name = key(), binary = isText ? toBinary(editor.value) : fromHex(editor.value);
       if (binary === null) return warn("Enter pairs of hexadecimal digits.");
-      const { ttlMs } = expiry;
-      if (Number.isNaN(ttlMs)) return warn("Enter a time to live from 1 ms to 9,000,000,000 s.");
-      const target = { keyspace: this.keyspace, key: btoa(key()) };
-      if (await call("write", { ...target, value: btoa(binary), revision, ttlMs })) {
+      if (expiry.problem) return warn(expiry.problem);
+      problem.replaceChildren();
+
+      const target = { keyspace: this.keyspace, key: btoa(name) };
+      const revision = (conflict?.key === name ? conflict : version)?.revision ?? "0";
+      if (await call("write", { ...target, value: btoa(binary), revision, ttlMs: expiry.ttlMs })) {
         this.#key = null;
-        return this.select(key());
+        return this.select(name);
       }
+
       const [current] = (await call("key", target)).versions;
-      warn(h("p", {}, h("strong", {}, "Conflict: "), current
-        ? `the key has revision ${current.revision} now. Nothing was saved. Your text differs from it as follows.`
+      expiry.rebase(current);
+      const overwrite = () => save({ key: name, revision: current?.revision ?? "0" }).catch(showFailure);
+      conflictBanner.replaceChildren(h("div", "banner warning", h("p", {}, h("strong", {}, "Conflict: "), current
+        ? `the key has revision ${current.revision} now, and ${describeExpiry(current)}. Nothing was saved. `
+          + "Your text differs from it as follows."
         : "the key was deleted. Nothing was saved."),
       current && h("pre", {}, ...diff(comparable(atob(current.value)), comparable(binary))),
-      button("Overwrite", () => (revision = current?.revision ?? "0", trySave()), "danger"));
+      button("Overwrite", overwrite, "danger")));
     };
-    const trySave = () => save().catch(error => {
+    /** @param {unknown} error */
+    const showFailure = error => {
       warn(messageOf(error));
       // The frame asks the user to sign in again, and the text stays in the editor.
       if (error instanceof ApiError && error.status === 401) this.view.load(() => Promise.reject(error));
-    });
-    this.element.replaceChildren(heading, editor, expiry.element, problem, h("div", "toolbar",
-      button("Save", trySave, "primary"),
+    };
+
+    const alerts = h("div", { role: "alert" }, problem, conflictBanner);
+    for (const input of [heading, editor, expiry.element]) trackEdit(input);
+    this.element.replaceChildren(heading, editor, expiry.element, alerts, h("div", "toolbar",
+      button("Save", () => save().catch(showFailure), "primary"),
       button("Cancel", () => (this.#showVersion(0, ""), this.view.load(() => this.open(this.#key ?? "")))),
       !isText && h("span", "muted", "The value is edited as hexadecimal bytes.")));
     editor.focus();
@@ -121,7 +134,8 @@ export class KeyPanel {
 
   /** @param {string} key @param {string} revision */
   async #delete(key, revision) {
-    if (!await confirmAction(`Delete ${readable(key)}?`, "Delete")) return;
+    const question = `Delete ${readable(key)} in the keyspace ${visible(this.keyspace)}?`;
+    if (!await confirmAction(question, "Delete", this.view.signal)) return;
     await this.view.load(async () => {
       const isDeleted = await call("write", { keyspace: this.keyspace, key: btoa(key), revision });
       await this.select(key);

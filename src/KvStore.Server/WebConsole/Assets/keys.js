@@ -3,10 +3,11 @@ import { addressOf, addressOfKey, folderOf } from "./address.js";
 import { call, follow, pause } from "./api.js";
 import { goToBox, keyspaceChooser, keyspaceOf, prefixPath, viewTabs } from "./cells.js";
 import { button, card, confirmAction, h, note, show } from "./dom.js";
-import { count, readable } from "./format.js";
+import { count, readable, visible } from "./format.js";
 import { KeyPanel } from "./key-panel.js";
 import { KeySizes } from "./key-sizes.js";
 import { tupleOf } from "./tuple.js";
+import { mayDiscardEdit } from "./unsaved-edit.js";
 
 const changesShown = 12;
 
@@ -25,15 +26,26 @@ export function keysPage(view) {
 
   const list = h("ul", { className: "tree", ariaLabel: "Keys" }), pager = h("div", "toolbar");
   const changes = h("ul", { className: "changes", ariaLabel: "Changes" });
+  const outcome = h("div", { role: "status" });
   const panel = new KeyPanel(view, keyspace, key => select(key));
   const sizes = new KeySizes(list, pageQuery, view.signal);
   let isStale = false;
 
   /** Selects a key without opening the page again, which would move the keyboard focus. @param {string} key */
-  function select(key) {
+  async function select(key) {
+    if (view.signal.aborted) return;
     history.pushState(null, "", link({ key }));
     parameters.set("key", key);
-    return refresh();
+    await refresh();
+  }
+
+  /** Opening the key that is already selected leaves its editor alone. @param {string} key */
+  async function choose(key) {
+    if (key === parameters.get("key") || await mayDiscardEdit()) await select(key);
+  }
+
+  async function createKey() {
+    if (await mayDiscardEdit()) panel.create(prefix);
   }
 
   const refresh = () => view.load(async () => {
@@ -52,7 +64,7 @@ export function keysPage(view) {
   function itemLink(key, isFolder) {
     const name = tupleOf(key)?.values ?? (readable(key.slice(folderOf(prefix).length)) || "(the prefix itself)");
     if (isFolder) return h("a", { href: folderLink(key), className: "folder" }, name);
-    return h("a", { href: link({ key }), onclick: event => (event.preventDefault(), select(key)) }, name);
+    return h("a", { href: link({ key }), onclick: event => (event.preventDefault(), choose(key)) }, name);
   }
 
   /** Opens the key with this name, or else the keys that start with it. */
@@ -63,12 +75,20 @@ export function keysPage(view) {
   });
 
   const deletePrefix = () => view.load(async () => {
-    const keys = await call("count", query);
-    const question = `Delete ${count(keys)} ${keys === 1 ? "key" : "keys"} under ${readable(prefix)}?`;
-    if (!await confirmAction(question, "Delete")) return;
-    await call("delete-prefix", query);
+    show(outcome);
+    let deletion = { isDeleted: false, keys: await call("count", query) }, warning = "";
+    while (!deletion.isDeleted) {
+      if (!await confirmAction(`${warning}Delete ${describeKeys(deletion.keys)}?`, "Delete", view.signal)) return;
+      deletion = await call("delete-prefix", { ...query, count: deletion.keys });
+      warning = "The keys have changed, so nothing was deleted. ";
+    }
+    show(outcome, note(`Deleted ${describeKeys(deletion.keys)}.`));
     await refresh();
   });
+
+  /** @param {number} keys */
+  const describeKeys = keys =>
+    `${count(keys)} ${keys === 1 ? "key" : "keys"} under ${readable(prefix)} in the keyspace ${visible(keyspace)}`;
 
   /** Refreshes the page after changes, one refresh at a time and at most twice per second. */
   async function refreshWhileStale() {
@@ -106,17 +126,22 @@ export function keysPage(view) {
     while (changes.children.length > changesShown) changes.lastChild?.remove();
   }
 
+  const liveBox = h("input", { type: "checkbox", checked: isLive });
+  liveBox.onchange = () => {
+    location.hash = link({ live: isLive ? "" : "1" });
+    // This page remains if the user keeps an edit.
+    liveBox.checked = isLive;
+  };
+
   refresh();
   if (isLive) Promise.all([followPrefix(), refreshWhileStale()]);
   return h("div", "stack",
     h("div", "toolbar", keyspaceChooser(session, keyspace, "keys"), prefixPath(prefix, folderLink),
       goToBox("Go to a key or prefix", goTo), viewTabs("keys", keyspace, prefix),
-      h("label", {}, h("input", {
-        type: "checkbox", checked: isLive, onchange: () => location.hash = link({ live: isLive ? "" : "1" }),
-      }), " Follow live"),
+      h("label", {}, liveBox, " Follow live"),
       session.whyReadOnly ? h("span", { className: "chip", title: session.whyReadOnly }, "read-only")
-        : button("New key", () => panel.create(prefix)),
+        : button("New key", createKey),
       !session.whyReadOnly && prefix.endsWith("/") && button("Delete prefix", deletePrefix, "danger")),
-    h("div", "browser", h("section", "card", list, sizes.summary, pager),
+    h("div", "browser", h("section", "card", outcome, list, sizes.summary, pager),
       h("div", "stack", panel.element, isLive && card("Changes", changes))));
 }

@@ -1,7 +1,7 @@
 // The frame of the console: sign-in, navigation, the theme, and the age of the data.
 import { parseAddress } from "./address.js";
 import { ApiError, call, messageOf, pause } from "./api.js";
-import { button, h, note, show } from "./dom.js";
+import { button, h, note, show, showNotice } from "./dom.js";
 import { eventsPage } from "./events.js";
 import { duration } from "./format.js";
 import { indexesPage } from "./indexes.js";
@@ -16,6 +16,7 @@ import { runbookPage } from "./runbook.js";
 import { schedulersPage } from "./schedulers.js";
 import { slowPage } from "./slow.js";
 import { topPage } from "./top.js";
+import { mayDiscardEdit } from "./unsaved-edit.js";
 import { usersPage } from "./users.js";
 
 /** @type {Page[]} */
@@ -47,6 +48,17 @@ let loadedAt = null;
 let user = null;
 /** Pending while the sign-in form is open. @type {Promise<void> | null} */
 let signingIn = null;
+let isAskingToLeave = false;
+
+/** The address has already changed, so it is restored if the user keeps an edit. @param {HashChangeEvent} event */
+async function navigate({ oldURL }) {
+  if (isAskingToLeave) return;
+  isAskingToLeave = true;
+  const mayLeave = await mayDiscardEdit();
+  isAskingToLeave = false;
+  if (mayLeave) await openPage();
+  else history.pushState(null, "", oldURL);
+}
 
 async function openPage() {
   leaving.abort();
@@ -60,7 +72,10 @@ async function openPage() {
 }
 
 async function signOut() {
-  await call("sign-out");
+  if (!await mayDiscardEdit()) return;
+  leaving.abort();
+  content.replaceChildren();
+  await call("sign-out").catch(error => showNotice(messageOf(error)));
   location.reload();
 }
 
@@ -154,6 +169,6 @@ document.body.append(
   scriptFailure, failure, content);
 addEventListener("error", event => showError(event.error ?? event.message));
 addEventListener("unhandledrejection", event => showError(event.reason));
-addEventListener("hashchange", openPage);
+addEventListener("hashchange", navigate);
 setInterval(showAge, 1000);
 await openPage();

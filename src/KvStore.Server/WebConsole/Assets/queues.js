@@ -56,7 +56,8 @@ export function queuesPage(view) {
   function actions(target, suffix, subject) {
     /** @param {"requeue-dead-letters" | "delete-dead-letters"} change @param {string} verb @param {string} done */
     const run = (change, verb, done) => view.load(async () => {
-      if ((target.all || verb === "Delete") && !await confirmAction(`${verb} ${subject}?`, verb)) return;
+      const question = `${verb} ${subject} in the keyspace ${visible(keyspace)}?`;
+      if ((target.all || verb === "Delete") && !await confirmAction(question, verb, view.signal)) return;
       show(outcome, `Dead letters ${done}: ${count(await call(change, { ...query, ...target }))}.`);
       await showQueue();
     });

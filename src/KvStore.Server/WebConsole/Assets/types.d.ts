@@ -5,7 +5,7 @@ interface Query {
   keyspace?: string; key?: Base64; from?: Base64; value?: Base64; revision?: string; name?: string; password?: string;
   token?: string; conditions?: QueryCondition[]; descending?: boolean;
   ttlMs?: number | null; node?: string; order?: TopOrder; kind?: string; minutes?: number;
-  prefix?: string; id?: string; all?: boolean;
+  prefix?: string; id?: string; all?: boolean; count?: number;
 }
 interface Session {
   node: number; user: string | null; maySignOut: boolean; maySeeCluster: boolean; maySeeUsers: boolean;
@@ -106,7 +106,7 @@ interface Responses {
   "query-index": RecordPage;
   "count": number;
   "write": boolean;
-  "delete-prefix": number;
+  "delete-prefix": { isDeleted: boolean; keys: number };
   "indexes": IndexInfo[];
   "locks": { locks: ListedLock[]; leases: LeaseInfo[]; isTruncated: boolean };
   "queues": { queues: { name: string; counts: QueueCounts | null }[]; isTruncated: boolean };
