@@ -43,7 +43,7 @@ public sealed class SqliteCopy : IDisposable
             try
             {
                 var feed = store.ReadChangeFeedAsync(options with { ResumeFrom = isLost ? null : saved });
-                await ApplyAsync(feed, saved, log, replacesAll: isLost);
+                await ApplyAsync(feed, saved, log);
                 return;
             }
             catch (KvBackupException e) when (e.Error == KvBackupError.PositionLost)
@@ -64,16 +64,14 @@ public sealed class SqliteCopy : IDisposable
 
     public void Dispose() => _database.Dispose();
 
-    private async Task ApplyAsync(IAsyncEnumerable<KvChangeFeedBatch> feed, KvChangeFeedPosition? saved, TextWriter log,
-        bool replacesAll)
+    private async Task ApplyAsync(IAsyncEnumerable<KvChangeFeedBatch> feed, KvChangeFeedPosition? saved, TextWriter log)
     {
         Execute("BEGIN");
         try
         {
-            if (replacesAll) Execute("DELETE FROM entries");
-
             await foreach (var batch in feed)
             {
+                if (batch.Reset) Execute("DELETE FROM entries");
                 foreach (var change in batch.Events) Apply(change);
                 // Unlike an upsert, this counter would show an event that is applied twice.
                 Execute("UPDATE feed SET events = events + $count", ("$count", batch.Events.Count));

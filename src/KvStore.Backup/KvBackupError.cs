@@ -33,4 +33,9 @@ public enum KvBackupError
     /// copy and start again with the stored state.
     /// </summary>
     PositionLost,
+
+    /// <summary>
+    /// The restore has found none of the selected keys, for example because they were deleted before the backup.
+    /// </summary>
+    NothingRestored,
 }

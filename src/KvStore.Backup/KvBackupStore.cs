@@ -1,6 +1,7 @@
 using KvStore.Backup.Catalog;
 using KvStore.Backup.ChangeFeed;
 using KvStore.Backup.Clusters;
+using KvStore.Backup.Concurrency;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Following;
@@ -26,6 +27,7 @@ public sealed class KvBackupStore : IDisposable
 {
     private readonly IBackupStorage _storage;
     private readonly byte[]? _key;
+    private readonly bool _guardsPlaintext;
     private readonly Notices _notices;
     private readonly TimeProvider _time = Ambient.Time;
 
@@ -45,6 +47,7 @@ public sealed class KvBackupStore : IDisposable
                 $"the encryption key has {key.Length} bytes instead of {BackupKey.Bytes}");
         BackupLocation.Validate(location);
         _key = options.EncryptionKey?.ToArray();
+        _guardsPlaintext = _key is null && !options.AllowPlaintext;
         _notices = BackupLogMessages.ToNotices(options.Logger ?? NullLogger.Instance);
         _storage = options.Storage ?? BackupStorage.At(location, options.S3Settings, _notices.Warn);
     }
@@ -54,7 +57,8 @@ public sealed class KvBackupStore : IDisposable
     /// same keyspaces that was interrupted less than an hour ago is resumed.
     /// </summary>
     /// <exception cref="KvBackupException">
-    /// A keyspace does not exist, or an empty or rebuilt cluster would hide the backups of its predecessor.
+    /// A keyspace does not exist, an empty or rebuilt cluster would hide the backups of its predecessor, or the backup
+    /// needs a key (see <see cref="KvBackupStoreOptions.AllowPlaintext"/>).
     /// </exception>
     public async Task<KvBackupInfo> CreateBackupAsync(IKvClient client, KvBackupOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -62,6 +66,9 @@ public sealed class KvBackupStore : IDisposable
         options ??= new KvBackupOptions();
         options.Validate();
         var writer = new FullBackupWriter(new ConnectedCluster(client), _storage, _key, options, _time, _notices);
+        if (_guardsPlaintext)
+            await new PlaintextGuard(client, _storage, _time).CheckAsync(cancellationToken).ConfigureAwait(false);
+
         return (await writer.CreateAsync(cancellationToken).ConfigureAwait(false)).ToInfo();
     }
 
@@ -74,7 +81,8 @@ public sealed class KvBackupStore : IDisposable
     /// <exception cref="OperationCanceledException">The token was cancelled, which is the normal way to
     /// stop.</exception>
     /// <exception cref="KvBackupException">
-    /// The location belongs to another cluster, is in use, or holds a log with other keyspaces or another key.
+    /// The location belongs to another cluster, is in use, or holds a log with other keyspaces or another key, or the
+    /// backup needs a key (see <see cref="KvBackupStoreOptions.AllowPlaintext"/>).
     /// </exception>
     public async Task RunContinuousBackupAsync(IKvClient client, KvContinuousBackupOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -83,7 +91,16 @@ public sealed class KvBackupStore : IDisposable
         options.Validate();
         await using var backup =
             new ContinuousBackup(new ConnectedCluster(client), _storage, _key, options, _time, _notices);
-        await backup.RunAsync(cancellationToken).ConfigureAwait(false);
+        List<Func<CancellationToken, Task>> tasks = [backup.RunAsync];
+        if (_guardsPlaintext)
+        {
+            var guard = new PlaintextGuard(client, _storage, _time);
+            await guard.CheckAsync(cancellationToken).ConfigureAwait(false);
+            tasks.Add(guard.WatchAsync);
+        }
+
+        await ParallelLoop.RunAsync(tasks, tasks.Count, static (run, stop) => run(stop), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -149,9 +166,9 @@ public sealed class KvBackupStore : IDisposable
     public async Task<IReadOnlyList<KvRecoveryWindow>> ListRecoveryWindowsAsync(
         CancellationToken cancellationToken = default)
     {
-        var catalog = await BackupCatalog.ReadAsync(_storage, cancellationToken).ConfigureAwait(false);
+        var catalog = await BackupCatalog.ReadAsync(_storage, _key, cancellationToken).ConfigureAwait(false);
         catalog.RequireLocation();
-        return await BackupListing.ListWindowsAsync(_storage, catalog, _notices, cancellationToken)
+        return await BackupListing.ListWindowsAsync(_storage, catalog, _key, _notices, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -195,17 +212,19 @@ public sealed class KvBackupStore : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        return await new Pruner(_storage, options, _time.GetUtcNow(), _notices).RunAsync(cancellationToken)
-            .ConfigureAwait(false);
+        return await new Pruner(_storage, options, _time.GetUtcNow(), _notices) { UserKey = _key }
+            .RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Restores the newest intact backup, or a recovery point, into an empty cluster or under an empty prefix. All
+    /// Restores the newest backup, or a recovery point, into an empty cluster or under an empty prefix. All
     /// checksums are verified before the first write. Repeating a failed restore resumes it.
     /// </summary>
     /// <exception cref="KvBackupException">
-    /// No backup matches, the key is wrong, a needed file is corrupt, the target is not empty, or a write failed. With
-    /// <see cref="KvBackupError.Conflict"/>, the restore has finished, but some keys conflict with other data.
+    /// No backup matches, the choice needs <see cref="KvRestoreOptions.Backup"/>, the key is wrong, a needed file is
+    /// corrupt, the target is not empty, or a write failed. With <see cref="KvBackupError.Conflict"/>, the restore has
+    /// finished, but some keys conflict with other data. With <see cref="KvBackupError.NothingRestored"/>, the backup
+    /// has none of the selected keys.
     /// </exception>
     public async Task<KvRestoreResult> RestoreAsync(IKvClient client, KvRestoreOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -217,7 +236,13 @@ public sealed class KvBackupStore : IDisposable
         var target = options.Prefix is not { } part ? RestoreTarget.WholeCluster
             : new RestoreTarget(part.Keyspace, part.Prefix, part.TargetKeyspace ?? part.Keyspace,
                 part.TargetPrefix ?? part.Prefix);
-        target = target with { SkipsExpired = options.SkipExpired };
+        target = target with { SkipsExpired = options.SkipExpired, Backup = options.Backup };
+        if (!target.IsWholeCluster)
+        {
+            var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            target = target with { ClusterId = map.ClusterId };
+        }
+
         var source =
             await RestoreSourceSelector.SelectAsync(_storage, target, options.RecoveryPoint?.ToUnixTimeSeconds(), _key,
                 _time.GetUtcNow(), _notices, cancellationToken).ConfigureAwait(false);
@@ -227,15 +252,40 @@ public sealed class KvBackupStore : IDisposable
             await UserRestorer.RunAloneAsync(client.Users, source, cancellationToken).ConfigureAwait(false);
             return source.ToResult(0);
         }
-        return await new Restorer(cluster, target, _time, _notices)
+
+        var result = await new Restorer(cluster, target, _time, _notices)
         {
             Keyspaces = new KeyspaceRestorer(client, target, _time, _notices),
             Users = target.IsWholeCluster && options.Users != KvRestoreUsers.Without ? client.Users : null,
         }.RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
+
+        if (result is { Keys: 0, ExpiredKeys: 0 })
+            await RequireOtherContentAsync(source, target, cancellationToken).ConfigureAwait(false);
+        return result;
     }
 
     /// <summary>Closes the connections to the object store, if there are any.</summary>
     public void Dispose() => _storage.Dispose();
 
     internal FollowedBackup ToFollowed() => new(_storage, _key);
+
+    /// <summary>Fails a restore that has found no key, unless it has restored a cluster's keyspaces or users.</summary>
+    private async Task RequireOtherContentAsync(RestoreSource source, RestoreTarget target,
+        CancellationToken cancellationToken)
+    {
+        var hasOtherContent = target.IsWholeCluster
+            && (source.Keyspaces.Exists(keyspace => keyspace.Definition is { Id: > 0 } or { Indexes: [_, ..] })
+                || await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..]);
+        if (hasOtherContent)
+        {
+            _notices.Warn("no keys were restored: the backup has none");
+            return;
+        }
+
+        var selection = target.IsWholeCluster ? "" : $" that begin with '{target.Prefix}' in '{target.Keyspace}'";
+        throw new KvBackupException(KvBackupError.NothingRestored,
+            $"no keys were restored: the backup has none{selection}. If they were deleted or lost before it was saved, "
+            + "choose an earlier recovery point (kvctl: --at, see kvctl backup show) or an earlier backup (kvctl: "
+            + "--backup, see kvctl backup list).");
+    }
 }

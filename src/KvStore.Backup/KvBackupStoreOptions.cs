@@ -12,6 +12,12 @@ public sealed record KvBackupStoreOptions
     public byte[]? EncryptionKey { get; init; }
 
     /// <summary>
+    /// Permits a backup without <see cref="EncryptionKey"/> although a node encrypts its data, or the newest backup of
+    /// the location is encrypted. By default, such a backup is refused.
+    /// </summary>
+    public bool AllowPlaintext { get; init; }
+
+    /// <summary>
     /// Receives decisions, such as the backup that a restore chose, at the level Information. Problems that do not stop
     /// an operation, such as a skipped corrupt backup or a retried failure, are logged at the level Warning.
     /// </summary>

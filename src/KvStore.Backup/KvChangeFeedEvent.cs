@@ -20,6 +20,9 @@ public sealed record KvChangeFeedEvent(KvWatchEventKind Kind, KvBytes Key, KvByt
     /// <summary>When the key's TTL elapses, by the clock of the backup process, or null if it has no TTL.</summary>
     public DateTimeOffset? Expires { get; init; }
 
+    /// <inheritdoc cref="KvWatchEvent.Cause"/>
+    public KvDeletionCause Cause { get; init; }
+
     /// <summary>The key's lease, or none.</summary>
     public KvLeaseId Lease { get; init; }
 }

@@ -4,7 +4,7 @@ namespace KvStore.Backup;
 
 /// <summary>
 /// Selects the keys of a change feed and where it starts. Without <see cref="ResumeFrom"/> and <see cref="From"/>, the
-/// feed starts with a put for every stored key.
+/// feed starts with a <see cref="KvChangeFeedBatch.Reset"/> and a put for every stored key.
 /// </summary>
 public sealed record KvChangeFeedOptions
 {

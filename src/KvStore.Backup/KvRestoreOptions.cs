@@ -15,16 +15,23 @@ public sealed record KvRestoreOptions
     /// </summary>
     public KvRestorePrefix? Prefix { get; init; }
 
+    /// <summary>
+    /// The <see cref="KvBackupInfo.Name"/> of the full backup to restore, together with the log that continues it. The
+    /// default, null, selects the newest one, and refuses the restore if that is partial or corrupt, or if the location
+    /// has backups of several clusters. The error lists the names.
+    /// </summary>
+    public string? Backup { get; init; }
+
     /// <summary>Selects whether the restore of a whole cluster includes users and roles.</summary>
     public KvRestoreUsers Users { get; init; }
 
     /// <summary>
     /// Leaves out the keys whose TTL or lease has elapsed by this machine's clock, assuming that no lease was renewed
     /// after the recovery point. The other keys keep their expiry times, except that the leases of a whole etcd
-    /// keyspace restart. By default, every key gets the TTL that it had left at the recovery point, so keys that have
-    /// expired since then return. An interrupted restore must be resumed with the same value.
+    /// keyspace restart. The default is true. With false, every key gets the TTL that it had left at the recovery
+    /// point, so keys that have expired since then return. A resumed restore keeps the value with which it began.
     /// </summary>
-    public bool SkipExpired { get; init; }
+    public bool SkipExpired { get; init; } = true;
 
     /// <summary>Receives a progress report after each file, in stored bytes.</summary>
     public IProgress<KvBackupProgress>? Progress { get; init; }

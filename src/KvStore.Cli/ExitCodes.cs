@@ -28,7 +28,7 @@ internal static class ExitCodes
         CommandException e => e.Code,
         KvBackupException { InnerException: KvException cause } => Of(cause),
         KvBackupException { Error: KvBackupError.InvalidArgument } => ExitCode.Usage,
-        KvBackupException { Error: KvBackupError.NotFound } => ExitCode.NotFound,
+        KvBackupException { Error: KvBackupError.NotFound or KvBackupError.NothingRestored } => ExitCode.NotFound,
         KvBackupException { Error: KvBackupError.PermissionDenied } => ExitCode.Permission,
         KvBackupException { Error: KvBackupError.PositionLost } => ExitCode.PositionLost,
         KvBackupException { Error: KvBackupError.Conflict } => ExitCode.CompareFailed,

@@ -45,7 +45,7 @@ internal sealed class FailureScenario(ApiServer api, InstalledRelease release, K
     {
         await UninstallAsync();
         await Shell.RunAsync(InstalledRelease.CommandsOf("Install").First(line => line.StartsWith("helm "))
-            + " --set replicas=4,encryption.keySecret=master-key");
+            + " --set replicas=4,encryption.keySecret=master-key,backup.allowPlaintext=true");
         await using var app = await release.ConnectAsync("app");
         Check.Equal("hello", (await app.GetAsync("app/greeting"))?.Value.ToString(), "a key after the reinstallation");
     }

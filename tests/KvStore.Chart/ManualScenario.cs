@@ -61,7 +61,8 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         // encryption and service accounts.
         var accounts = InstalledRelease.CommandsOf("Sign in with service accounts");
         await Shell.RunAsync($"kubectl create namespace shop; {InstalledRelease.CommandsOf("Upgrade").Single()} "
-            + $"{RotationCheck.Values} --set encryption.keySecret=master-key --set 'tls.clients={{shop/app}}'"
+            + $"{RotationCheck.Values} --set encryption.keySecret=master-key,backup.allowPlaintext=true"
+            + " --set 'tls.clients={shop/app}'"
             + accounts[0].Replace(InstalledRelease.Upgrade, ""));
         await Shell.RunAsync(accounts[1]);
         await CheckDeliveryAsync();

@@ -15,7 +15,7 @@ internal static class ValueChecks
         ("storage.size=20", "/storage/size"), ("resources.limits.memory=512m", "/resources/limits/memory"),
         ("tls.certManager.enabled=true", "/issuerRef/name"), ("backup.location=/tmp/x", "/backup/location"),
         ("backup.location=s3://bucket", "/backup/environmentSecret"), ("backup.every=2h", "/backup/every"),
-        ("standby.enabled=true", "/standby/location"),
+        ("standby.enabled=true", "/standby/location"), ("encryption.keySecret=key", "backup.keySecret"),
         ("topology.zones={a},topology.zoneLabel=", "/topology/zoneLabel"),
         ("settings.Datadirectory=/tmp", "Datadirectory"), ("resources.limits.memory=128Mi", "/resources/limits/memory"),
     ];

@@ -33,7 +33,7 @@ public sealed class BackupLocationTests(SingleNode node) : IClassFixture<SingleN
     [Theory]
     [InlineData("manifest.json")]
     [InlineData("000001.jsonl.zst")]
-    public async Task A_corrupt_backup_is_named_skipped_and_never_counted(string name)
+    public async Task A_corrupt_backup_is_named_stops_a_restore_and_is_never_counted(string name)
     {
         var good = await CreateAsync("good");
         var file = Path.Combine(await CreateAsync("bad"), name);
@@ -44,11 +44,13 @@ public sealed class BackupLocationTests(SingleNode node) : IClassFixture<SingleN
         Assert.Contains("corrupt", list.Output, StringComparison.Ordinal);
         var prune = await RunAsync("backup", "prune", Backups, "--keep", "1");
         Assert.Equal((0, "", true), (prune.ExitCode, prune.Output, Directory.Exists(good)));
-        var (value, restoreError) = await RestoreAsync();
-        Assert.Equal("good", value);
+        var refused = await RunAsync("restore", Backups, "--prefix", _prefix, "--as", "restored/" + _prefix);
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains($"--backup NAME): {Path.GetFileName(good)} (", refused.Error, StringComparison.Ordinal);
+        Assert.Equal("good", (await RestoreAsync("--backup", Path.GetFileName(good))).Value);
         var verify = await RunAsync("backup", "verify", Backups);
         Assert.Equal(1, verify.ExitCode);
-        Assert.All([list.Error, prune.Error, restoreError, verify.Error],
+        Assert.All([list.Error, prune.Error, refused.Error, verify.Error],
             error => Assert.Contains($"{file} is corrupt", error, StringComparison.Ordinal));
     }
 
@@ -69,12 +71,12 @@ public sealed class BackupLocationTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
-    public async Task A_restore_of_nothing_is_reported()
+    public async Task A_restore_of_nothing_fails()
     {
         await CreateAsync("1");
         var run = await RunAsync("restore", Backups, "--prefix", "mistyped/");
-        Assert.Equal((0, "0\n"), (run.ExitCode, run.Output));
-        Assert.Contains("warning: no keys were restored", run.Error, StringComparison.Ordinal);
+        Assert.Equal(((int)ExitCode.NotFound, ""), (run.ExitCode, run.Output));
+        Assert.Contains("no keys were restored", run.Error, StringComparison.Ordinal);
     }
 
     [UnixFact("file modes")]
@@ -127,9 +129,9 @@ public sealed class BackupLocationTests(SingleNode node) : IClassFixture<SingleN
         return run.Output.TrimEnd('\n');
     }
 
-    private async Task<(string Value, string Error)> RestoreAsync()
+    private async Task<(string Value, string Error)> RestoreAsync(params string[] options)
     {
-        var run = await RunAsync("restore", Backups, "--prefix", _prefix, "--as", "restored/" + _prefix);
+        var run = await RunAsync(["restore", Backups, "--prefix", _prefix, "--as", "restored/" + _prefix, .. options]);
         Assert.True(run.ExitCode == 0, run.Error);
         return ((await RunAsync("get", $"restored/{_prefix}key")).Output.TrimEnd('\n'), run.Error);
     }

@@ -33,16 +33,21 @@ public sealed partial class ChangeFeedCommandTests(SingleNode node) : IClassFixt
         await client.PutAsync((byte[])[.. "user/"u8, 0xff], new byte[] { 0xfe, 0 });
         await client.PutAsync("other", "1");
         await client.DeleteAsync("user/1");
+        var lease = await client.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
+        await client.PutAsync("user/2", "", new KvWriteOptions { Lease = lease });
+        await client.Leases.RevokeAsync(lease);
         await SaveAsync(store, client);
         var resumed = await RunAsync([.. Command, "--resume", FieldOf(stored[^1], "position")]);
         var dated = await RunAsync([.. Command, "--from", FieldOf(stored[^1], "time")]);
 
-        Assert.Equal(["""{"event":"put","key":"user/1","value":"ada","version":1}"""], EventsOf(stored));
+        Assert.Equal(["""{"event":"reset"}""", """{"event":"put","key":"user/1","value":"ada","version":1}"""],
+            EventsOf(stored));
         Assert.Equal(
         [
             """{"event":"put","key_base64":"dXNlci//","value_base64":"/gA=","version":1,DATED}""",
             """{"event":"delete","key":"user/1",DATED}""",
-        ], EventsOf(resumed));
+            """{"event":"delete","cause":"lease_ended","key":"user/2",DATED}""",
+        ], EventsOf(resumed).Where(line => !line.Contains("\"lease\":", StringComparison.Ordinal)));
         Assert.Equal(EventsOf(resumed), EventsOf(dated));
         Assert.Empty(await RunAsync([.. Command, "--resume", FieldOf(resumed[^1], "position")]));
 

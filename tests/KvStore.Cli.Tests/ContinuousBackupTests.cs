@@ -120,15 +120,15 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
         await using (await storage.LockAsync(LogFolder.Parent, default))
             await RefusedAsync(1, "another kvctl or application is writing", [.. run, .. key]);
 
-        const string Newer = """{"format":7}""";
+        const string Newer = """{"format":99}""";
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Newer)));
         foreach (var name in (string[])["manifest.json", "0000000001.json"])
         {
             var file = Directory.GetFiles(Backups, name, SearchOption.AllDirectories).Single();
             var original = await File.ReadAllBytesAsync(file);
             await File.WriteAllTextAsync(file, $$"""{"manifest":{{Newer}},"sha256":"{{hash}}"}""");
-            await RefusedAsync(1, $"{file} has backup format 7", ["restore", Backups, .. key]);
-            await RefusedAsync(1, $"{file} has backup format 7", "backup", "prune", Backups, "--keep", "1");
+            await RefusedAsync(1, $"{file} has backup format 99", ["restore", Backups, .. key]);
+            await RefusedAsync(1, $"{file} has backup format 99", "backup", "prune", Backups, "--keep", "1");
             await File.WriteAllBytesAsync(file, original);
         }
     }

@@ -40,9 +40,32 @@ public sealed class SkipExpiredTests(SingleNode node) : IClassFixture<SingleNode
         Assert.Equal(KvErrorReason.UniqueViolation, duplicate.Reason);
 
         using var json = JsonDocument.Parse(
-            await RunAsync("restore", _backups, "--prefix", "s/", "--as", "u/", "--skip-expired", "-o", "json"));
+            await RunAsync("restore", _backups, "--prefix", "s/", "--as", "u/", "-o", "json"));
         Assert.Equal([("restored", 2), ("expired", 0)],
             json.RootElement.EnumerateObject().Select(member => (member.Name, member.Value.GetInt32())));
+    }
+
+    [Fact]
+    public async Task An_expired_token_returns_only_on_request()
+    {
+        await using var client = await node.ConnectAsync();
+        await client.PutAsync("token/lasting", "");
+
+        // On a busy machine, the token can expire before the backup reads it.
+        await Patiently.UntilAsync(async () =>
+        {
+            await client.PutAsync("token/brief", "", new KvWriteOptions { TimeToLive = TimeSpan.FromSeconds(2) });
+            await RunAsync("backup", "create", _backups, "--keyspaces", "default");
+            return await client.GetAsync("token/brief") is not null;
+        }, "the backup has the token");
+        await Patiently.UntilAsync(async () => await client.GetAsync("token/brief") is null, "the token expires");
+
+        string[] restore = ["restore", _backups, "--prefix", "token/", "--as"];
+        Assert.Equal("2\n", await RunAsync([.. restore, "revived/", "--revive-expired"]));
+
+        // The saved deadline is later than the node's by the duration of the read.
+        await Patiently.UntilAsync(async () => await RunAsync([.. restore, $"{Guid.NewGuid():N}/"]) == "1\n",
+            "the token is left out");
     }
 
     [Fact]

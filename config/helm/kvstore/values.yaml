@@ -113,6 +113,8 @@ backup:
   keepFor: 7d
   # A secret whose entry `key` encrypts the backups, as printed by `openssl rand -base64 32`. Keep a copy elsewhere.
   keySecret: ""
+  # With encryption.keySecret, the chart requires keySecret here too, unless this asks for unencrypted backups.
+  allowPlaintext: false
   # A secret with the environment variables for S3 (docs/operating/s3.md).
   environmentSecret: ""
   # A secret whose entry ca.crt is the private CA of the S3 endpoint.

@@ -74,8 +74,16 @@ internal sealed class RestoreWorkload(IWorkload load, Func<IKvReader, string, Ta
         var prefix = $"restored-{++_restores}/";
         var client = _site.Client.Current;
         using var store = new KvBackupStore(location);
-        await store.RestoreAsync(client,
-            new KvRestoreOptions { RecoveryPoint = point, Prefix = new KvRestorePrefix("") { TargetPrefix = prefix } });
+        try
+        {
+            var all = new KvRestorePrefix("") { TargetPrefix = prefix };
+            await store.RestoreAsync(client, new KvRestoreOptions { RecoveryPoint = point, Prefix = all });
+        }
+        catch (KvBackupException e) when (e.Error == KvBackupError.NothingRestored)
+        {
+            // The checker decides whether the state could be empty.
+        }
+
         var state = await readState(await client.SnapshotAsync(), prefix);
         await actor.ReadAsync("", op, period, _ => Task.FromResult(state));
     }

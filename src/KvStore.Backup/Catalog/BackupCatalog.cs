@@ -28,20 +28,32 @@ internal sealed class BackupCatalog
     /// <summary>The folders with neither a manifest nor a progress file, such as partly deleted backups.</summary>
     public List<BackupFolder> OtherFolders { get; } = [];
 
-    /// <summary>Reads a location that holds many backups, or the folder of a single backup.</summary>
-    public static async Task<BackupCatalog> ReadAsync(IBackupStorage storage, CancellationToken cancellationToken)
+    /// <summary>Whether the location is the folder of a single backup.</summary>
+    public bool IsSingleBackup { get; private set; }
+
+    /// <summary>Reads the backups without a key.</summary>
+    public static Task<BackupCatalog> ReadAsync(IBackupStorage storage, CancellationToken cancellationToken) =>
+        ReadAsync(storage, userKey: null, cancellationToken);
+
+    /// <summary>
+    /// Reads a location that holds many backups, or the folder of a single backup. The manifests of backups that the
+    /// key does not decrypt are redacted.
+    /// </summary>
+    public static async Task<BackupCatalog> ReadAsync(IBackupStorage storage, byte[]? userKey,
+        CancellationToken cancellationToken)
     {
         var root = new BackupFolder(storage, "");
         var catalog = new BackupCatalog(root.Path);
         if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
         {
-            await catalog.AddAsync(root, cancellationToken).ConfigureAwait(false);
+            catalog.IsSingleBackup = true;
+            await catalog.AddAsync(root, userKey, cancellationToken).ConfigureAwait(false);
             return catalog;
         }
         var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false);
         catalog._exists = listing is not null;
         foreach (var name in (listing?.Folders ?? []).Where(name => name != LogFolder.Parent))
-            await catalog.AddAsync(new BackupFolder(storage, name), cancellationToken).ConfigureAwait(false);
+            await catalog.AddAsync(new BackupFolder(storage, name), userKey, cancellationToken).ConfigureAwait(false);
         catalog.Finished.Sort((a, b) => a.Manifest.Started != b.Manifest.Started
             ? a.Manifest.Started.CompareTo(b.Manifest.Started) : string.CompareOrdinal(a.Folder.Name, b.Folder.Name));
         return catalog;
@@ -83,19 +95,24 @@ internal sealed class BackupCatalog
     public static void WarnOfSkipping(BackupFolder folder, KvBackupException error, Notices notices) =>
         notices.Warn($"skipping backup {folder.Name}: {error.Message}");
 
-    private async Task AddAsync(BackupFolder folder, CancellationToken cancellationToken)
+    private async Task AddAsync(BackupFolder folder, byte[]? userKey, CancellationToken cancellationToken)
     {
         try
         {
             if (await folder.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
             {
-                var manifest = await folder.ReadManifestAsync(null, cancellationToken).ConfigureAwait(false);
+                var manifest = await folder.ReadSealedAsync(BackupFolder.ManifestName,
+                    BackupJson.Default.BackupManifest, userKey, KeyMismatch.ReadRedacted, cancellationToken)
+                    .ConfigureAwait(false);
                 if (manifest.Finished is null || !manifest.Ranges.TrueForAll(range => range.Complete))
                     throw Corruption.Of(folder.PathOf(BackupFolder.ManifestName), "it describes an unfinished backup");
                 Finished.Add(new StoredBackup(folder, manifest));
             }
             else if (await folder.HasAsync(BackupFolder.ProgressName, cancellationToken).ConfigureAwait(false))
-                Unfinished.Add(new(folder, await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false)));
+            {
+                var progress = await folder.ReadProgressAsync(userKey, cancellationToken).ConfigureAwait(false);
+                Unfinished.Add(new StoredBackup(folder, progress));
+            }
             else OtherFolders.Add(folder);
         }
         catch (KvBackupException e) when (e.Error is KvBackupError.Corrupt or KvBackupError.UnsupportedFormat)

@@ -23,9 +23,10 @@ internal static class BackupListing
     }
 
     public static async Task<List<KvRecoveryWindow>> ListWindowsAsync(IBackupStorage storage, BackupCatalog catalog,
-        Notices notices, CancellationToken cancellationToken)
+        byte[]? userKey, Notices notices, CancellationToken cancellationToken)
     {
-        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, cancellationToken).ConfigureAwait(false);
+        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, userKey, cancellationToken)
+            .ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
         var windows = new List<RecoveryWindow>();
         foreach (var window in logs.Windows)

@@ -45,7 +45,30 @@ internal sealed record BackupSourceCluster(string Path, string ClusterId, DateTi
         if (cluster.IsEmpty)
             throw new KvBackupException(KvBackupError.Failed,
                 $"{newest.DescribeMismatch(cluster)} and has no keys. Use a new location.");
-        notices.Warn($"{newest.DescribeMismatch(cluster)}. A restore from this location will choose the new backup.");
+        notices.Warn($"{newest.DescribeMismatch(cluster)}. A restore from this location into a new cluster will "
+            + "have to name its backup.");
+    }
+
+    /// <summary>
+    /// Checks that a standby or a change feed can begin with the newest log. Another cluster's log, or its newer full
+    /// backup, leaves open which cluster the user means.
+    /// </summary>
+    /// <exception cref="KvBackupException">The location has such a backup.</exception>
+    public static void CheckForFollower(BackupCatalog backups, LogCatalog logs)
+    {
+        if (logs.Newest is not var (log, last)) return;
+
+        var ofLogs = logs.Logs.Select(other => (other.Log.Files.Path, other.Last?.ClusterId));
+        var ofNewerBackups = backups.Finished.Where(other => other.Manifest.Started > last.Written)
+            .Select(other => (other.Folder.Path, ClusterId: (string?)other.Manifest.ClusterId));
+        var foreign = ofLogs.Concat(ofNewerBackups).Where(each => each.ClusterId is { } id && id != last.ClusterId)
+            .Select(each => $"{each.Path} (cluster {each.ClusterId})").ToList();
+
+        if (foreign.Count > 0)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"{log.Files.Path} belongs to the cluster {last.ClusterId}, but the location also holds backups of "
+                + $"other clusters: {string.Join(", ", foreign)}. Use the location of the right cluster's continuous "
+                + "backup, or move the other cluster's folders away.");
     }
 
     /// <summary>The full backups, oldest first, followed by the newest log.</summary>

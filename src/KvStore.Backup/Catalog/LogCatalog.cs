@@ -1,4 +1,5 @@
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 
@@ -26,18 +27,24 @@ internal sealed class LogCatalog
     public (LogFolder Log, SegmentManifest Last)? Newest =>
         Logs.FindLast(log => log.Last is not null) is (var folder, { } last) ? (folder, last) : null;
 
+    /// <summary>Reads the logs without a key.</summary>
+    public static Task<LogCatalog> ReadAsync(IBackupStorage storage, IReadOnlyList<StoredBackup> backups,
+        CancellationToken cancellationToken) => ReadAsync(storage, backups, userKey: null, cancellationToken);
+
     /// <param name="storage">The backup location.</param>
     /// <param name="backups">The full backups whose windows are wanted.</param>
+    /// <param name="userKey">The user's key. The manifests of logs with another key are redacted.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="KvBackupException">A log has a newer format.</exception>
     public static async Task<LogCatalog> ReadAsync(IBackupStorage storage, IReadOnlyList<StoredBackup> backups,
-        CancellationToken cancellationToken)
+        byte[]? userKey, CancellationToken cancellationToken)
     {
         var catalog = new LogCatalog();
-        foreach (var log in await LogFolder.ListAllAsync(storage, cancellationToken).ConfigureAwait(false))
+        foreach (var listed in await LogFolder.ListAllAsync(storage, cancellationToken).ConfigureAwait(false))
         {
             // The heartbeat is read first, because a later one could belong to a segment that the listing lacks.
-            var heartbeat = await log.FindHeartbeatAsync(cancellationToken).ConfigureAwait(false);
+            var heartbeat = await listed.FindHeartbeatAsync(cancellationToken).ConfigureAwait(false);
+            var log = listed.WithKey(userKey, KeyMismatch.ReadRedacted);
             var segments = await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false);
             while (!await catalog.TryAddAsync(log, segments, heartbeat, backups, cancellationToken)
                 .ConfigureAwait(false))

@@ -24,10 +24,13 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
 
     private readonly Dictionary<string, bool> _isIntact = [];
 
+    /// <summary>The user's key, if it is known. Without it, an encrypted log keeps a few more segments.</summary>
+    public byte[]? UserKey { get; init; }
+
     /// <returns>The names of the backups and logs that were deleted, or that a dry run would delete.</returns>
     public async Task<List<string>> RunAsync(CancellationToken cancellationToken)
     {
-        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var catalog = await BackupCatalog.ReadAsync(storage, UserKey, cancellationToken).ConfigureAwait(false);
         catalog.RequireLocation();
         catalog.RequireKnownFormats();
         catalog.WarnOfUnreadable(notices);
@@ -36,7 +39,8 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
             Math.Min(backups.Count - options.KeepCount, backups.FindLastIndex(backup => IsOldEnough(backup.Manifest)));
         if (oldestKept < 0) return [];
         var horizon = backups[oldestKept].Manifest.Started;
-        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, cancellationToken).ConfigureAwait(false);
+        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, UserKey, cancellationToken)
+            .ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
 
         var retained = oldestKept == 0 && !logs.Windows.Exists(window => IsRenamed(window.Base)) ? []

@@ -12,6 +12,12 @@ namespace KvStore.Backup.Catalog;
 internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long First, SegmentManifest Last, long From)
 {
     /// <summary>
+    /// Redacted manifests do not show which ranges replace each other. So that pruning without the key keeps every
+    /// needed segment, their window also takes the segments of this period before the full backup.
+    /// </summary>
+    private static readonly TimeSpan RedactedMargin = TimeSpan.FromMinutes(5);
+
+    /// <summary>
     /// The last recovery point. Just after the full backup finishes, this value is still earlier than
     /// <see cref="From"/>, which means that the window is empty.
     /// </summary>
@@ -40,6 +46,7 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         // Compare the start times as well as the cluster ids and revisions, because a cluster that is rebuilt with the
         // same settings has the same id.
         if (full.ClusterId != last.ClusterId || full.Started < last.Started || !HasReached(last, full)) return null;
+        var margin = (full.Ciphertext ?? last.Ciphertext) is null ? TimeSpan.Zero : RedactedMargin;
         var needed = await log.SearchAsync(first, last, IsNeeded, cancellationToken).ConfigureAwait(false);
         if (!needed.Continues(full.Definitions, full.Ranges)
             || Pairs(needed, full).Any(pair => pair.Log.After > pair.Full.Revision))
@@ -55,7 +62,7 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
             ? new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1) : null;
 
         bool IsNeeded(SegmentManifest segment) =>
-            segment.Written >= full.Started || segment.Definitions?.LastId > full.Definitions?.LastId
+            full.Started - segment.Written <= margin || segment.Definitions?.LastId > full.Definitions?.LastId
             || Pairs(segment, full).Any(pair => pair.Log.Through > pair.Full.Revision);
     }
 

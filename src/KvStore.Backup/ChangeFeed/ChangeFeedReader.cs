@@ -29,6 +29,7 @@ internal sealed class ChangeFeedReader(FollowedBackup backup, KvChangeFeedOption
         while (await FindStepAsync(steps, cancellationToken).ConfigureAwait(false) is { } step)
         {
             var (events, bytes) = (new List<KvChangeFeedEvent>(), 0L);
+            var resets = step.IsLoad;
             await foreach (var file in ReadFilesAsync(step, cancellationToken).ConfigureAwait(false))
             {
                 foreach (var change in file)
@@ -38,13 +39,13 @@ internal sealed class ChangeFeedReader(FollowedBackup backup, KvChangeFeedOption
                     if (events.Count < BatchEventsMax && bytes < BatchBytesMax) continue;
 
                     cancellationToken.ThrowIfCancellationRequested();
-                    yield return new KvChangeFeedBatch(events, Checkpoint: null);
-                    (events, bytes) = ([], 0);
+                    yield return new KvChangeFeedBatch(events, Checkpoint: null) { Reset = resets };
+                    (events, bytes, resets) = ([], 0, false);
                 }
             }
 
             _warning = null;
-            yield return new KvChangeFeedBatch(events, steps.Complete(step));
+            yield return new KvChangeFeedBatch(events, steps.Complete(step)) { Reset = resets };
         }
     }
 

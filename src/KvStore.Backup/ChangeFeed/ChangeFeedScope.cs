@@ -1,5 +1,6 @@
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
 using KvStore.Client;
 
 namespace KvStore.Backup.ChangeFeed;
@@ -22,8 +23,9 @@ internal sealed record ChangeFeedScope(string Keyspace, ulong KeyspaceId, KvByte
 
     public bool Overlaps(IStoredRange range) => IsOwn(range) && range.Keys?.Overlaps(_bounds) != false;
 
-    /// <summary>Index entries are never saved, so the markers of restores are the only internal keys.</summary>
-    public bool Includes(KvBytes key) => key.Span.StartsWith(Prefix.Span) && !IsRestoreMarker(key.Span);
+    /// <summary>Index entries are never saved, so restores write the only internal keys.</summary>
+    public bool Includes(KvBytes key) =>
+        key.Span.StartsWith(Prefix.Span) && !IsRestoreMarker(key.Span) && !RestoreProgress.IsRecord(key);
 
     private bool IsRestoreMarker(ReadOnlySpan<byte> key) =>
         Keyspace == "system" && (key.SequenceEqual("restore"u8) || key.StartsWith("restore/"u8));

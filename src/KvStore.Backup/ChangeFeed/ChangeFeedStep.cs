@@ -24,6 +24,9 @@ internal sealed class ChangeFeedStep(FollowedBackup backup, ChangeFeedStart star
 
     public long Until => until;
 
+    /// <summary>Whether the step begins with the stored state.</summary>
+    public bool IsLoad => start.StoredState is not null;
+
     public SegmentManifest Last => parts[^1].Last;
 
     /// <summary>The first segment with events for a later step. It is known once all events have been read.</summary>
@@ -46,7 +49,8 @@ internal sealed class ChangeFeedStep(FollowedBackup backup, ChangeFeedStart star
         }
     }
 
-    private static KvChangeFeedEvent EventOf(BackupEntry entry, ulong revision, DateTimeOffset? time) =>
+    private static KvChangeFeedEvent EventOf(BackupEntry entry, ulong revision, DateTimeOffset? time,
+        KvDeletionCause cause = KvDeletionCause.None) =>
         new(entry.Version == 0 ? KvWatchEventKind.Delete : KvWatchEventKind.Put, entry.Key, entry.Value)
         {
             Version = entry.Version,
@@ -54,6 +58,7 @@ internal sealed class ChangeFeedStep(FollowedBackup backup, ChangeFeedStart star
             Time = time,
             Expires = entry.Expires,
             Lease = entry.LeaseId,
+            Cause = cause,
         };
 
     private async Task<IEnumerable<KvChangeFeedEvent>> ReadStoredKeysAsync(FullBackupReader state, BackupFile file,
@@ -104,7 +109,8 @@ internal sealed class ChangeFeedStep(FollowedBackup backup, ChangeFeedStart star
             if (!isNew || !_scope.Includes(write.Entry.Key)) continue;
 
             if (write.Second < until)
-                yield return EventOf(write.Entry, write.Revision, DateTimeOffset.FromUnixTimeSeconds(write.Second));
+                yield return EventOf(write.Entry, write.Revision, DateTimeOffset.FromUnixTimeSeconds(write.Second),
+                    write.Cause);
             else if (part == parts[^1]) FirstUnfinishedSegment ??= segment.Number;
             else
                 throw Corruption.Of(part.Reader.Log.Files.PathOf(segment.File.Name),

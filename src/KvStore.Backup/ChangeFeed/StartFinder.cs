@@ -17,13 +17,15 @@ internal sealed class StartFinder(FollowedBackup backup, KvChangeFeedOptions opt
         if (options.ResumeFrom is { } position)
             return await AtPositionAsync(position.Saved, cancellationToken).ConfigureAwait(false);
 
-        var backups = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
+        var backups = await BackupCatalog.ReadAsync(backup.Storage, backup.UserKey, cancellationToken)
+            .ConfigureAwait(false);
         backups.RequireLocation();
         backups.RequireKnownFormats();
         backups.WarnOfUnreadable(notices);
-        var logs = await LogCatalog.ReadAsync(backup.Storage, backups.Finished, cancellationToken)
+        var logs = await LogCatalog.ReadAsync(backup.Storage, backups.Finished, backup.UserKey, cancellationToken)
             .ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
+        BackupSourceCluster.CheckForFollower(backups, logs);
 
         var windows = logs.Windows.FindAll(window => window.From <= UntilOf(window));
         var newest = windows.FindLast(window => window.Log == logs.Newest?.Log);

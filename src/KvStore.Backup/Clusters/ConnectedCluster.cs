@@ -81,6 +81,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public async Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix), cancellationToken).ConfigureAwait(false);
 
+    public IAsyncEnumerable<KvEntry> ScanAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
+        _client.Keyspace(keyspace).ScanAsync(KvRange.Prefix(prefix), null, cancellationToken);
+
     public async Task<string?> GetAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).GetStringAsync(key, cancellationToken).ConfigureAwait(false);
 
@@ -111,11 +114,12 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         .CompareAndSwapAsync(key, expected, value, options, cancellationToken).ConfigureAwait(false);
 
     public async Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
-        KvFence? fence, CancellationToken cancellationToken)
+        KvLoadEntry? progress, KvFence? fence, CancellationToken cancellationToken)
     {
         var transaction = _client.Keyspace(keyspace).Transaction()
             .When(entries.Select(entry => KvCompare.Missing(entry.Key))).Then(entries.Select(PutOf));
-        if (entries.Count > 1) transaction = transaction.AcrossRanges();
+        if (progress is { } record) transaction = transaction.Then(KvOperation.Put(record.Key, record.Value));
+        if (entries.Count > 1 || progress is not null) transaction = transaction.AcrossRanges();
         return (await transaction.CommitAsync(new KvWriteOptions { Fence = fence }, cancellationToken)
             .ConfigureAwait(false)).Succeeded;
 
@@ -150,4 +154,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public async Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).DeleteAsync(key, new KvWriteOptions { Fence = fence }, cancellationToken)
             .ConfigureAwait(false);
+
+    public Task DeletePrefixAsync(string keyspace, KvBytes prefix, KvFence? fence,
+        CancellationToken cancellationToken) => _client.Keyspace(keyspace)
+        .DeleteAsync(KvRange.Prefix(prefix), new KvWriteOptions { Fence = fence }, cancellationToken);
 }

@@ -54,6 +54,8 @@ internal interface IBackupCluster
 
     Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken);
 
+    IAsyncEnumerable<KvEntry> ScanAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken);
+
     Task<string?> GetAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
 
     /// <summary>Reads a key at a revision, or its newest entry if the revision is 0.</summary>
@@ -85,11 +87,12 @@ internal interface IBackupCluster
     /// </summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="entries">The keys.</param>
-    /// <param name="lease">The lease of all keys, which replaces their TTLs, or none.</param>
+    /// <param name="lease">The lease of these keys, which replaces their TTLs, or none.</param>
+    /// <param name="progress">Another key that the transaction puts, without a condition or a lease, or null.</param>
     /// <param name="fence">The fence of the write, or null.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease, KvFence? fence,
-        CancellationToken cancellationToken);
+    Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
+        KvLoadEntry? progress, KvFence? fence, CancellationToken cancellationToken);
 
     /// <summary>Adds one to a key's version, or returns false if the key has another value or version.</summary>
     Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
@@ -109,4 +112,6 @@ internal interface IBackupCluster
     Task ReleaseLockAsync(KvLock held);
 
     Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken cancellationToken);
+
+    Task DeletePrefixAsync(string keyspace, KvBytes prefix, KvFence? fence, CancellationToken cancellationToken);
 }

@@ -57,6 +57,7 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
 
         // The log resumes if its segments are intact, and the cluster still has every later write.
         var obstacle = newest.CorruptSegments.Values.FirstOrDefault()?.Message;
+        if (stopped.Key is null && userKey is not null) obstacle ??= "it is not encrypted, and the new one is";
         obstacle ??= await TakeOverHoldAsync(stopped, cancellationToken).ConfigureAwait(false);
         if (obstacle is null) return stopped;
 
@@ -162,13 +163,12 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
     private void RequireSameOptions(OpenedLog log, List<KvRangePlace> ranges)
     {
         var stored = log.Last.Ranges.Select(range => range.Keyspace).Distinct().ToList();
-        var difference = log.Key is null && userKey is not null ? "is not encrypted"
-            : keyspaces is null && log.Last.AllKeyspaces ? null
-            : stored.SequenceEqual(ranges.Select(range => range.Keyspace).Distinct()) ? null
-            : $"covers the keyspaces {string.Join(',', stored)}";
-        if (difference is not null)
-            throw new KvBackupException(KvBackupError.InvalidArgument,
-                $"{log.Folder.Files.Path} {difference}. Resume it with the same options, or use a new location.");
+        if (keyspaces is null && log.Last.AllKeyspaces) return;
+        if (stored.SequenceEqual(ranges.Select(range => range.Keyspace).Distinct())) return;
+
+        throw new KvBackupException(KvBackupError.InvalidArgument,
+            $"{log.Folder.Files.Path} covers the keyspaces {string.Join(',', stored)}. Resume it with the same "
+            + "options, or use a new location.");
     }
 
     /// <returns>The reason why the log cannot be resumed, or null if the cluster has every missing write.</returns>

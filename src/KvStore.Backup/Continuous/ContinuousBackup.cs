@@ -23,7 +23,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
 
     private IAsyncDisposable? _lock;
     private LogWriter? _log;
-    private RestorabilityMonitor _monitor = new(storage, time);
+    private RestorabilityMonitor _monitor = new(storage, userKey, time);
     private (Task<StoredBackup?> Task, CancellationTokenSource Cancellation)? _fullBackup;
 
     /// <summary>The last segment of a log whose files were lost, until a new log has replaced it.</summary>
@@ -142,7 +142,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
     /// </summary>
     private Task CloseLogAsync()
     {
-        (_log, _monitor) = (null, new RestorabilityMonitor(storage, time));
+        (_log, _monitor) = (null, new RestorabilityMonitor(storage, userKey, time));
         return StopFullBackupAsync();
     }
 
@@ -168,7 +168,9 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
                 .CreateBaseAsync(logStarted, cancellationToken).ConfigureAwait(false);
             if (options.Retention is { } retention)
                 await new Pruner(storage, new KvPruneOptions { KeepFor = retention }, time.GetUtcNow(), warningsOnly)
-                    .RunAsync(cancellationToken).ConfigureAwait(false);
+                {
+                    UserKey = userKey,
+                }.RunAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or KvBackupException or KvException { IsTransient: true })
         {

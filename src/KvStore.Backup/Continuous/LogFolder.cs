@@ -12,8 +12,10 @@ namespace KvStore.Backup.Continuous;
 /// </summary>
 /// <param name="storage">The backup location.</param>
 /// <param name="name">The folder's name, which is the time at which the log started.</param>
-/// <param name="userKey">The user's key, or null to read manifests without verifying their signatures.</param>
-internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? userKey)
+/// <param name="userKey">The user's key, or null to read redacted manifests without verifying their signatures.</param>
+/// <param name="mismatch">What happens if the log has another key.</param>
+internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? userKey,
+    KeyMismatch mismatch = KeyMismatch.Fail)
 {
     /// <summary>The folder that contains all logs of a location, next to the full backups.</summary>
     public const string Parent = "log";
@@ -47,7 +49,7 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
 
     public static string FileName(long number) => $"{number:D10}{BackupFormat.LinesExtension}";
 
-    public LogFolder WithKey(byte[]? key) => new(storage, name, key);
+    public LogFolder WithKey(byte[]? key, KeyMismatch other = KeyMismatch.Fail) => new(storage, name, key, other);
 
     /// <summary>Lists the segments that have a manifest, in order, and whether each has its data file.</summary>
     public async Task<List<(long Number, bool HasFile)>> ListSegmentsAsync(CancellationToken cancellationToken)
@@ -97,7 +99,7 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
         {
             var segment =
                 await Files.ReadSealedAsync(ManifestName(number), BackupJson.Default.SegmentManifest, userKey,
-                    cancellationToken).ConfigureAwait(false);
+                    mismatch, cancellationToken).ConfigureAwait(false);
             return segment.Number == number ? segment : throw OutOfSequence(number);
         }
         catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)

@@ -12,7 +12,7 @@ namespace KvStore.Backup.Continuous;
 /// Every check looks for the newest segment and for the manifest of the full backup. A periodic audit lists all files
 /// in between. Audits become rarer as the log grows, because object stores charge for each page of a listing.
 /// </remarks>
-internal sealed class RestorabilityMonitor(IBackupStorage storage, TimeProvider time)
+internal sealed class RestorabilityMonitor(IBackupStorage storage, byte[]? userKey, TimeProvider time)
 {
     private const int SegmentsPerMinuteBetweenAudits = 1000;
 
@@ -51,8 +51,9 @@ internal sealed class RestorabilityMonitor(IBackupStorage storage, TimeProvider 
     /// <returns>Whether there is such a backup. The newest one becomes <see cref="Base"/>.</returns>
     public async Task<bool> AuditAsync(SegmentManifest last, CancellationToken cancellationToken)
     {
-        var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
-        var logs = await LogCatalog.ReadAsync(storage, backups.Finished, cancellationToken).ConfigureAwait(false);
+        var backups = await BackupCatalog.ReadAsync(storage, userKey, cancellationToken).ConfigureAwait(false);
+        var logs = await LogCatalog.ReadAsync(storage, backups.Finished, userKey, cancellationToken)
+            .ConfigureAwait(false);
         var windows = new List<RecoveryWindow>();
         var current = logs.Windows.Where(found => found.Last.Log == last.Log && found.Last.Number >= last.Number);
         foreach (var window in current)

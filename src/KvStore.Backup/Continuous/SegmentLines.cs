@@ -31,6 +31,7 @@ internal sealed class SegmentLines
         json.WriteNumber("revision", change.Entry.ModRevision);
         json.WriteNumber("second", change.Second);
         BackupEntry.Write(json, change.Entry, now - change.Overdue);
+        LoggedWrite.WriteCause(json, change.Cause);
         if (isEtcd) BackupEntry.WriteRevisions(json, change.Entry);
         file.EndLine();
     }
@@ -78,8 +79,9 @@ internal sealed class SegmentLines
     {
         var ranges = segment.Ranges.DistinctBy(range => range.Range).ToDictionary(range => range.Range, filterOf);
         var lines = new SegmentLines();
-        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, from, usersBefore)))
-            if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
+        var writes = content.ReadLines(key, json => lines.ReadLine(json, ranges, from, usersBefore));
+        foreach (var (line, write) in writes.Index())
+            if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry with { Line = line };
         return lines;
     }
 

@@ -45,6 +45,10 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PreviousLog? Previous { get; init; }
 
+    /// <inheritdoc/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? Ciphertext { get; init; }
+
     /// <summary>The Unix second before which all writes are stored in this segment or in earlier ones.</summary>
     [JsonIgnore]
     public long Until => Math.Min(Ranges.Min(range => range.Second), Written.ToUnixTimeSeconds());
@@ -71,6 +75,14 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
         Written.ToUnixTimeSeconds() < point || earlier?.Indexes is not { } kept ? own
             : own with { Indexes = [.. kept.UnionBy(own.Indexes ?? [], each => (each.Prefix, each.Name))] };
 
+    public IManifest Redact(byte[] ciphertext) => this with
+    {
+        Format = BackupFormat.Redacted,
+        Ranges = Ranges.ConvertAll(range => range with { Keys = RangeBounds.Redacted }),
+        Definitions = Definitions?.Redact(),
+        Ciphertext = ciphertext,
+    };
+
     public bool IsWellFormed() =>
         PromisedSeconds >= 0 && PromisedSeconds <= KvPruneOptions.KeepForMax.TotalSeconds && File.IsWellFormed()
         && Ranges.Count > 0 && Definitions?.IsWellFormed() != false && Previous?.IsWellFormed() != false
@@ -78,7 +90,7 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
         {
             Second: >= 0 and <= SecondMax, LatestSecond: >= 0 and <= SecondMax, Through: <= long.MaxValue,
         })
-        && RangeLayouts.IsWellFormed(Ranges);
+        && (Ciphertext is not null || RangeLayouts.IsWellFormed(Ranges));
 
     public bool Follows(SegmentManifest previous) =>
         Log == previous.Log && Continues(previous.Definitions, previous.Ranges)

@@ -37,6 +37,9 @@ internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvByte
     /// <summary>The key's create revision, if the entry has a <see cref="ModRevision"/> and is no deletion.</summary>
     public ulong CreateRevision { get; init; }
 
+    /// <summary>The number of the entry's line in its file, from 0, if a restore has read it.</summary>
+    public int Line { get; init; }
+
     /// <summary>The id of <see cref="Lease"/>, or none.</summary>
     public KvLeaseId LeaseId => Lease is null ? default : BackupLease.IdOf(Lease);
 

@@ -113,23 +113,32 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
 
     /// <inheritdoc cref="ReadSealedAsync"/>
     public Task<BackupManifest> ReadManifestAsync(byte[]? userKey, CancellationToken cancellationToken) =>
-        ReadSealedAsync(ManifestName, BackupJson.Default.BackupManifest, userKey, cancellationToken);
+        ReadSealedAsync(ManifestName, BackupJson.Default.BackupManifest, userKey, KeyMismatch.Fail, cancellationToken);
 
     /// <inheritdoc cref="ReadSealedAsync"/>
-    public async Task<BackupManifest> ReadProgressAsync(CancellationToken cancellationToken)
+    public async Task<BackupManifest> ReadProgressAsync(byte[]? userKey, CancellationToken cancellationToken)
     {
-        var stored = await ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, null, cancellationToken)
-            .ConfigureAwait(false);
+        var stored = await ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, userKey,
+            KeyMismatch.ReadRedacted, cancellationToken).ConfigureAwait(false);
         return stored with { Files = [.. stored.Files, .. stored.UnorderedFiles ?? []], UnorderedFiles = null };
     }
 
-    /// <summary>Reads a manifest. Its signature is verified only if the user's key is given.</summary>
+    /// <summary>Reads a manifest. Without the user's key, it is redacted and its signature is not verified.</summary>
     /// <exception cref="KvBackupException">The manifest is missing or corrupt, has a newer format, or the key is
     /// wrong.</exception>
-    public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? userKey,
-        CancellationToken cancellationToken) where T : IManifest =>
-        ManifestEnvelope.Open(PathOf(name), await ReadAsync(name, cancellationToken).ConfigureAwait(false), type,
-            manifest => userKey is null ? null : UnwrapKey(manifest, userKey));
+    public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? userKey, KeyMismatch mismatch,
+        CancellationToken cancellationToken) where T : IManifest
+    {
+        var content = await ReadAsync(name, cancellationToken).ConfigureAwait(false);
+        return ManifestEnvelope.Open(PathOf(name), content, type, KeyOf);
+
+        BackupKey? KeyOf(T manifest)
+        {
+            if (userKey is null || manifest.Key is null) return null;
+            return mismatch == KeyMismatch.Fail
+                ? UnwrapKey(manifest, userKey) : BackupKey.Unwrap(manifest.Key, userKey);
+        }
+    }
 
     public Task WriteProgressAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken)
     {

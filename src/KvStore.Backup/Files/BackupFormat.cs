@@ -23,8 +23,11 @@ internal static class BackupFormat
     /// <summary>The format of a manifest with a per-tenant index.</summary>
     public const int TenantIndexes = 6;
 
+    /// <summary>The format of an encrypted backup's manifest, whose readable part shows no key and no index.</summary>
+    public const int Redacted = 7;
+
     /// <summary>The newest format that this release reads. It also reads all earlier ones.</summary>
-    public const int Newest = TenantIndexes;
+    public const int Newest = Redacted;
 
     /// <summary>The newest cluster version whose features this release saves. Each retention hold states it.</summary>
     public const uint ReadableClusterVersion = 10;

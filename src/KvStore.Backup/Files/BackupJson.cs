@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Restores;
 using KvStore.Backup.Standby;
 
 namespace KvStore.Backup.Files;
@@ -12,6 +13,7 @@ namespace KvStore.Backup.Files;
 [JsonSerializable(typeof(KeyspaceSet))]
 [JsonSerializable(typeof(StoredIndexDefinition))]
 [JsonSerializable(typeof(LogHeartbeat))]
+[JsonSerializable(typeof(RestoredLines))]
 [JsonSerializable(typeof(SegmentManifest))]
 [JsonSerializable(typeof(StandbyPosition))]
 [JsonSerializable(typeof(PromotionMarker))]

@@ -50,6 +50,10 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public List<BackupFile>? UnorderedFiles { get; init; }
 
+    /// <inheritdoc/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? Ciphertext { get; init; }
+
     /// <summary>
     /// The newest lease ids of the source cluster. For format 1, this is the lease counter, which the nodes accept in
     /// place of an id.
@@ -80,11 +84,20 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
         .GroupBy(file => file.Range).SelectMany(ofRange => ofRange.Index()).OrderBy(each => each.Index)
         .Select(each => each.Item);
 
+    public IManifest Redact(byte[] ciphertext) => this with
+    {
+        Format = BackupFormat.Redacted,
+        Ranges = Ranges.ConvertAll(range => range with { Keys = RangeBounds.Redacted }),
+        Definitions = Definitions?.Redact(),
+        Ciphertext = ciphertext,
+    };
+
     public bool IsWellFormed() =>
         LeaseNumber <= long.MaxValue && Ranges.Count > 0 && Definitions?.IsWellFormed() != false
         && (PredecessorIds ?? []).Concat(MissingKeyspaces ?? []).All(name => name is not null)
         && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
-        && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count && RangeLayouts.IsWellFormed(Ranges)
+        && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count
+        && (Ciphertext is not null || RangeLayouts.IsWellFormed(Ranges))
         && Files.Concat(UnorderedFiles ?? []).All(file => file is not null && file.IsWellFormed()
             && (file.Range == 0 || Ranges.Exists(range => range.Range == file.Range)));
 

@@ -45,6 +45,10 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
     public static bool AreComplete(KeyspaceSet? one, KeyspaceSet? other) =>
         one is { IsComplete: true } && other is { IsComplete: true };
 
+    /// <summary>Removes the parts that name keys or fields of values.</summary>
+    public KeyspaceSet Redact() =>
+        this with { Live = Live.ConvertAll(keyspace => keyspace with { SpreadPrefixes = null, Indexes = null }) };
+
     public ulong IdOf(string name) => Live.Find(keyspace => keyspace.Name == name)?.Id ?? 0;
 
     public bool Has(StoredKeyspace keyspace) => Live.Exists(keyspace.IsSame);

@@ -7,10 +7,14 @@ namespace KvStore.Backup.Files;
 /// <param name="End">The exclusive end. Empty means the end of the keyspace.</param>
 internal sealed record RangeBounds(string Start, string End)
 {
+    /// <summary>Replaces the bounds in a redacted manifest. No other bounds are known to overlap them.</summary>
+    public static readonly RangeBounds Redacted = new("?", "?");
+
     public static RangeBounds Of(KvRangePlace range) =>
         new(Convert.ToHexStringLower(range.Keys.Start.Span), Convert.ToHexStringLower(range.Keys.End.Span));
 
-    public bool Overlaps(RangeBounds other) => IsBefore(Start, other.End) && IsBefore(other.Start, End);
+    public bool Overlaps(RangeBounds other) =>
+        this != Redacted && other != Redacted && IsBefore(Start, other.End) && IsBefore(other.Start, End);
 
     /// <summary>Whether the bounds cover a whole keyspace in order, without gaps or overlaps.</summary>
     public static bool CoverKeyspace(IEnumerable<RangeBounds?> inOrder)

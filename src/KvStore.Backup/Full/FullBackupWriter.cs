@@ -32,7 +32,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var root = new BackupFolder(storage, "");
         if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
             throw BackupLocation.IsSingleBackup(root);
-        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var catalog = await BackupCatalog.ReadAsync(storage, userKey, cancellationToken).ConfigureAwait(false);
         var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
         // Read the cluster's revisions only after listing the existing backups. Otherwise a backup that finished in
         // between could have newer revisions, and the cluster would look as if it had been rebuilt.
@@ -47,7 +47,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// </summary>
     public async Task<StoredBackup> CreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken)
     {
-        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var catalog = await BackupCatalog.ReadAsync(storage, userKey, cancellationToken).ConfigureAwait(false);
         var scope = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         var resumable = catalog.Unfinished.Where(backup => backup.Manifest.Started >= logStarted);
         return await WriteAsync(scope, resumable, cancellationToken).ConfigureAwait(false);

@@ -19,10 +19,11 @@ namespace KvStore.Backup.Restores;
 /// <param name="target">The restored keys. Clients must stay away from the restore of a whole cluster.</param>
 /// <param name="marker">Tells what the cluster version permits.</param>
 /// <param name="restoreLock">Provides the fence of all writes.</param>
+/// <param name="progress">Records the written keys.</param>
 /// <param name="leases">The lease in the target cluster that replaces each lease of the source cluster.</param>
 /// <param name="notices">Receives a warning for each conflict.</param>
 internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, RestoreMarker marker,
-    RestoreLock restoreLock, IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
+    RestoreLock restoreLock, RestoreProgress progress, IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
 {
     /// <summary>A larger entry gets a transaction of its own, so that no request exceeds its limit.</summary>
     private const int SharedEntryBytesMax = 256 << 10;
@@ -32,14 +33,17 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
 
     private bool IsConditional => !target.IsWholeCluster && marker.HasConditionalVersions;
 
-    /// <summary>Writes entries that are sorted by key.</summary>
-    public async Task WriteAsync(IReadOnlyList<BackupEntry> batch, CancellationToken cancellationToken)
+    /// <summary>Writes entries of one file that are sorted by key.</summary>
+    public async Task WriteAsync(string file, IReadOnlyList<BackupEntry> batch, CancellationToken cancellationToken)
     {
         if (IsConditional)
-            await Task.WhenAll(SplitIntoTransactions(batch).Select(entries => CreateAsync(entries, cancellationToken)))
-                .ConfigureAwait(false);
-        else if (!target.IsWholeCluster || !await TryLoadAsync(batch, cancellationToken).ConfigureAwait(false))
-            await WriteMissingAsync(batch, cancellationToken).ConfigureAwait(false);
+        {
+            var creations = SplitIntoTransactions(batch).Select(part => CreateAsync(file, part, cancellationToken));
+            await Task.WhenAll(creations).ConfigureAwait(false);
+        }
+        else if (target.IsWholeCluster && await TryLoadAsync(batch, cancellationToken).ConfigureAwait(false))
+            await progress.RecordAsync(file, batch, cancellationToken).ConfigureAwait(false);
+        else await WriteMissingAsync(batch, cancellationToken).ConfigureAwait(false);
     }
 
     /// <param name="keys">The number of keys in the finished restore, including those with conflicts.</param>
@@ -67,26 +71,26 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
     /// Creates those of the keys that are missing. Only a transaction that has written nothing is repeated, so a key
     /// that a client deletes after its restore does not return.
     /// </summary>
-    private async Task CreateAsync(IReadOnlyList<BackupEntry> entries, CancellationToken cancellationToken)
+    private async Task CreateAsync(string file, IReadOnlyList<BackupEntry> entries, CancellationToken cancellationToken)
     {
-        if (await TryCreateAsync(entries, cancellationToken).ConfigureAwait(false)) return;
+        if (await TryCreateAsync(file, entries, cancellationToken).ConfigureAwait(false)) return;
 
         var missing = await FindMissingAsync(entries, cancellationToken).ConfigureAwait(false);
         if (missing.Count == 0) return;
         var partSize = missing.Count < entries.Count ? missing.Count : (missing.Count + 1) / 2;
-        await Task.WhenAll(missing.Chunk(partSize).Select(part => CreateAsync(part, cancellationToken)))
+        await Task.WhenAll(missing.Chunk(partSize).Select(part => CreateAsync(file, part, cancellationToken)))
             .ConfigureAwait(false);
     }
 
     /// <returns>False if a key exists, or if several entries were refused together. Nothing was then written.</returns>
-    private async Task<bool> TryCreateAsync(IReadOnlyList<BackupEntry> entries, CancellationToken cancellationToken)
+    private async Task<bool> TryCreateAsync(string file, IReadOnlyList<BackupEntry> entries,
+        CancellationToken cancellationToken)
     {
         var first = entries[0];
         try
         {
-            return await cluster.TryCreateAllAsync(first.Keyspace, [.. entries.Select(ToLoad)],
-                first.Lease is null ? default : leases[first.Lease], restoreLock.Fence, cancellationToken)
-                .ConfigureAwait(false);
+            var lease = first.Lease is null ? default : leases[first.Lease];
+            return await progress.TryCreateAsync(file, entries, lease, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e) when (entries.Count > 1 && !e.OutcomeUnknown
             && (IsRefusedByIndex(e) || e is KvInvalidArgumentException or KvPreconditionFailedException))

@@ -75,7 +75,8 @@ internal sealed class EtcdRestorer(KvCluster cluster, RestoreSource source, stri
         try
         {
             var status = await cluster.Migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
-            if (status.Source == name && (!status.IsCompleted || status.Keys > 0)) return status;
+            // Clients may have deleted all keys since. Only a name with the start time proves that it is this restore.
+            if (status.Source == name && (!status.IsCompleted || status.Keys > 0 || expired is not null)) return status;
             var current = await cluster.ReadRangeAsync(range, 0, default, cancellationToken)
                 .FirstAsync(cancellationToken).ConfigureAwait(false);
             var floor = Math.Max(current.Revision, source.EtcdRevisions.GetValueOrDefault(keyspace) + RevisionGap);

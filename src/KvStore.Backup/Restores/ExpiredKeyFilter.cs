@@ -9,7 +9,8 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 /// <param name="started">The time at which the first run of the restore began.</param>
 /// <param name="recoveryPoint">The recovery point, or null for a full backup without a log.</param>
-internal sealed class ExpiredKeyFilter(DateTimeOffset started, DateTimeOffset? recoveryPoint)
+/// <param name="finished">When the full backup finished.</param>
+internal sealed class ExpiredKeyFilter(DateTimeOffset started, DateTimeOffset? recoveryPoint, DateTimeOffset finished)
 {
     private long _count;
 
@@ -18,21 +19,22 @@ internal sealed class ExpiredKeyFilter(DateTimeOffset started, DateTimeOffset? r
     /// <summary>The number of keys that <see cref="CountIfExpired"/> has selected.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <summary>Returns the latest time at which a key expires, or null if it is not known to expire.</summary>
+    /// <summary>Returns the latest time at which a key expires, or null if it does not expire.</summary>
     /// <param name="entry">The key.</param>
     /// <param name="lease">The newest record of the key's lease, or null if the backup has none.</param>
     public DateTimeOffset? DeadlineOf(BackupEntry entry, BackupLease? lease)
     {
-        if (entry.Lease is null || lease is null) return entry.Expires;
+        if (entry.Lease is null) return entry.Expires;
+        if (lease is null) return entry.Expires ?? DeadlineOf(lease);
 
         // The lease that a put has created for its own key is not renewed.
         return entry.Expires is null ? DeadlineOf(lease) : After(lease, lease.RemainingAt(StartOf(lease)));
     }
 
-    /// <summary>Returns the latest time at which a renewable lease expires, or null if the backup lacks it.</summary>
-    public DateTimeOffset? DeadlineOf(BackupLease? lease)
+    /// <summary>Returns the latest time at which a renewable lease expires, also if the backup lacks it.</summary>
+    public DateTimeOffset DeadlineOf(BackupLease? lease)
     {
-        if (lease is null) return null;
+        if (lease is null) return (recoveryPoint ?? finished) + Restorer.UnknownLeaseTtl;
 
         // The log records no renewals, so there may have been one just before the recovery point.
         var mayBeRenewed = lease.At < StartOf(lease);

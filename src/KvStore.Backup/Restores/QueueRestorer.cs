@@ -19,9 +19,10 @@ namespace KvStore.Backup.Restores;
 /// <param name="cluster">The target cluster.</param>
 /// <param name="marker">Tells whether the restore is resumed, and what the cluster version permits.</param>
 /// <param name="restoreLock">Provides the fence of the writes that create or raise keys.</param>
+/// <param name="progress">Records the written keys.</param>
 /// <param name="notices">Receives a warning for each job that gets another id.</param>
 internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarker marker, RestoreLock restoreLock,
-    Notices notices)
+    RestoreProgress progress, Notices notices)
 {
     private const string IdSuffix = "-restored";
 
@@ -29,11 +30,12 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
     private const ulong RaisedVersionMax = 1000;
 
     /// <summary>Writes the entries that belong to queues, and returns all others in their order.</summary>
-    public async Task<List<BackupEntry>> WriteAsync(List<BackupEntry> batch, CancellationToken cancellationToken)
+    public async Task<List<BackupEntry>> WriteAsync(string file, List<BackupEntry> batch,
+        CancellationToken cancellationToken)
     {
         if (!batch.Exists(MayBelongToQueue)) return batch;
-        var isWritten =
-            await Task.WhenAll(batch.Select(entry => TryWriteAsync(entry, cancellationToken))).ConfigureAwait(false);
+        var isWritten = await Task.WhenAll(batch.Select(entry => TryWriteAsync(file, entry, cancellationToken)))
+            .ConfigureAwait(false);
         return [.. batch.Where((_, at) => !isWritten[at])];
     }
 
@@ -47,16 +49,16 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
     private static bool MayBelongToQueue(BackupEntry entry) =>
         entry is { Lease: null, TimeToLive: null } && entry.Key.Span.IndexOf("queue/"u8) >= 0;
 
-    private async Task<bool> TryWriteAsync(BackupEntry entry, CancellationToken cancellationToken)
+    private async Task<bool> TryWriteAsync(string file, BackupEntry entry, CancellationToken cancellationToken)
     {
         if (!MayBelongToQueue(entry)) return false;
         var key = Encoding.Latin1.GetString(entry.Key.Span);
         try
         {
             if (NumberedJobKey.IsMatch(key))
-                return await TryWriteJobAsync(entry, cancellationToken).ConfigureAwait(false);
+                return await TryWriteJobAsync(file, entry, cancellationToken).ConfigureAwait(false);
             return CounterKey.IsMatch(key)
-                && await TryWriteCounterAsync(entry, cancellationToken).ConfigureAwait(false);
+                && await TryWriteCounterAsync(file, entry, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e) when (e.Reason
             is KvErrorReason.UniqueViolation or KvErrorReason.NotIndexable or KvErrorReason.NotAnInteger)
@@ -66,33 +68,32 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
         }
     }
 
-    private async Task<bool> TryWriteCounterAsync(BackupEntry counter, CancellationToken cancellationToken)
+    private async Task<bool> TryWriteCounterAsync(string file, BackupEntry counter, CancellationToken cancellationToken)
     {
         if (!long.TryParse(counter.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var saved))
             return false;
-        if (!await TryCreateAsync(counter with { Version = 1 }, cancellationToken).ConfigureAwait(false))
+        if (!await TryCreateAsync(file, counter with { Version = 1 }, cancellationToken).ConfigureAwait(false))
             await cluster.RaiseAsync(counter.Keyspace, counter.Key, saved, restoreLock.Fence, cancellationToken)
                 .ConfigureAwait(false);
         return true;
     }
 
-    private async Task<bool> TryWriteJobAsync(BackupEntry job, CancellationToken cancellationToken)
+    private async Task<bool> TryWriteJobAsync(string file, BackupEntry job, CancellationToken cancellationToken)
     {
-        if (await TryCreateAsync(job, cancellationToken).ConfigureAwait(false)) return true;
+        if (await TryCreateAsync(file, job, cancellationToken).ConfigureAwait(false)) return true;
         var renamed = job with { Key = (byte[])[.. job.Key.Span, .. Encoding.ASCII.GetBytes(IdSuffix)] };
-        if (!await TryCreateAsync(renamed, cancellationToken).ConfigureAwait(false)) return false;
+        if (!await TryCreateAsync(file, renamed, cancellationToken).ConfigureAwait(false)) return false;
         notices.Warn($"a new job has taken the key '{job.Key}' in keyspace '{job.Keyspace}', so the saved job is "
             + $"restored as '{renamed.Key}'");
         return true;
     }
 
     /// <returns>False if a client has created the key.</returns>
-    private async Task<bool> TryCreateAsync(BackupEntry entry, CancellationToken cancellationToken)
+    private async Task<bool> TryCreateAsync(string file, BackupEntry entry, CancellationToken cancellationToken)
     {
         var version = 1UL;
         var creation = marker.HasConditionalVersions
-            ? cluster.TryCreateAllAsync(entry.Keyspace, [EntryWriter.ToLoad(entry)], lease: default,
-                restoreLock.Fence, cancellationToken)
+            ? progress.TryCreateAsync(file, [entry], lease: default, cancellationToken)
             : cluster.TryCreateAsync(entry.Keyspace, entry.Key, entry.Value, restoreLock.Fence, cancellationToken);
         if (!await creation.ConfigureAwait(false))
         {

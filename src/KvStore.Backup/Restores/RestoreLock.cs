@@ -18,8 +18,8 @@ internal sealed class RestoreLock(IBackupCluster cluster, RestoreTarget target, 
 
     private KvLock? _held;
 
-    /// <summary>Null if the user may not use the lock.</summary>
-    public KvFence? Fence { get; private set; }
+    /// <summary>Null if the lock is not held, or the user may not use it.</summary>
+    public KvFence? Fence => _held?.Fence;
 
     /// <summary>The target prefix is hashed, because it can be longer than the name of a lock.</summary>
     private string Name => target.IsWholeCluster ? Prefix
@@ -30,7 +30,6 @@ internal sealed class RestoreLock(IBackupCluster cluster, RestoreTarget target, 
         try
         {
             _held = await cluster.TakeOverLockAsync(Name, cancellationToken).ConfigureAwait(false);
-            Fence = _held.Fence;
         }
         catch (KvPermissionDeniedException e) when (!target.IsWholeCluster)
         {

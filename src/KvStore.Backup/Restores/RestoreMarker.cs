@@ -13,7 +13,8 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target, Notices notices)
 {
-    private const string Keyspace = "system";
+    public const string Keyspace = "system";
+
     private const string Prefix = "restore";
     private const string CreatesSuffix = " creates";
     private const string WrittenSeparator = " written ";
@@ -23,12 +24,16 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// <summary>How long the marker stays if the restored users keep the restore from deleting it.</summary>
     private static readonly TimeSpan LastStepTimeToLive = TimeSpan.FromHours(1);
 
-    private readonly string _key =
-        target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
     private string _progress = "";
     /// <summary>The marker's value, as this run has found or created it.</summary>
     private string _stored = "";
     private bool _canExpire;
+
+    public string Key { get; } =
+        target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
+
+    /// <summary>Whether the restore leaves out expired keys, which its first run has decided.</summary>
+    public bool SkipsExpired { get; private set; } = target.SkipsExpired;
 
     /// <summary>Whether an earlier run has begun this restore.</summary>
     public bool IsResumed { get; private set; }
@@ -36,10 +41,10 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// <summary>Whether the cluster version permits a conditional put that sets a key's version.</summary>
     public bool HasConditionalVersions { get; private set; }
 
-    /// <summary>The number of restored keys if only the users remain to be restored, otherwise null.</summary>
+    /// <summary>The number of restored keys once all of them are written, otherwise null.</summary>
     public long? WrittenKeys { get; private set; }
 
-    /// <summary>The number of expired keys that were left out, if only the users remain to be restored.</summary>
+    /// <summary>The number of expired keys that were left out, once all keys are written.</summary>
     public long? ExpiredKeys { get; private set; }
 
     /// <summary>
@@ -53,12 +58,12 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// </summary>
     public DateTimeOffset Started { get; set; }
 
-    private string Mode => target.SkipsExpired ? $"{SkipsExpiredWord}{Started.UtcTicks} " : "";
+    private string Mode => SkipsExpired ? $"{SkipsExpiredWord}{Started.UtcTicks} " : "";
 
     /// <summary>
     /// Whether a key is this restore's marker. The marker can appear in a backup that was taken during a restore.
     /// </summary>
-    public bool Is(string keyspace, KvBytes key) => keyspace == Keyspace && key == (KvBytes)_key;
+    public bool Is(string keyspace, KvBytes key) => keyspace == Keyspace && key == (KvBytes)Key;
 
     /// <returns>The source, without the segments that were added since the restore was first started.</returns>
     /// <exception cref="KvBackupException">The target is not suitable. No key was written.</exception>
@@ -90,7 +95,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// <exception cref="KvBackupException">Another run has finished the restore.</exception>
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
-        var current = await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false);
+        var current = await cluster.GetAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false);
         if (current == _stored) return;
 
         if (current?.StartsWith(_progress + WrittenSeparator, StringComparison.Ordinal) == true)
@@ -108,30 +113,41 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             "another run has finished this restore, or its marker was deleted");
     }
 
+    /// <summary>Returns the revision that identifies this restore in all its runs.</summary>
+    public async Task<ulong> ReadCreateRevisionAsync(CancellationToken cancellationToken) =>
+        (await cluster.FindAsync(Keyspace, Key, 0, cancellationToken).ConfigureAwait(false))?.CreateRevision ?? 0;
+
     /// <summary>
-    /// Records that only the users remain. The marker may outlive their import, and a repeated restore must then not
-    /// write the keys again, because clients may have changed them. The write is conditional, so that a killed run's
-    /// request cannot bring back the marker of a finished restore.
+    /// Records that all keys are written. A repeated restore must then not write them again, because clients may have
+    /// changed them. The write is conditional, so that a killed run's request cannot bring back the marker of a
+    /// finished restore.
     /// </summary>
     public Task EndKeysAsync(long written, long expired, KvFence? fence, CancellationToken cancellationToken)
     {
+        var expected = _stored;
         WrittenKeys = written;
-        var expiredSuffix = target.SkipsExpired ? $"{ExpiredSeparator}{expired}" : "";
-        return cluster.ReplaceAsync(Keyspace, _key, _stored, $"{_progress}{WrittenSeparator}{written}{expiredSuffix}",
-            new KvWriteOptions { TimeToLive = _canExpire ? LastStepTimeToLive : null, Fence = fence },
+        _stored = $"{_progress}{WrittenSeparator}{written}{(SkipsExpired ? $"{ExpiredSeparator}{expired}" : "")}";
+
+        return cluster.ReplaceAsync(Keyspace, Key, expected, _stored, new KvWriteOptions { Fence = fence },
             cancellationToken);
     }
+
+    /// <summary>Gives the marker a TTL, because the restored users may not permit its deletion.</summary>
+    public Task BeginUsersAsync(KvFence? fence, CancellationToken cancellationToken) =>
+        cluster.ReplaceAsync(Keyspace, Key, _stored, _stored,
+            new KvWriteOptions { TimeToLive = _canExpire ? LastStepTimeToLive : null, Fence = fence },
+            cancellationToken);
 
     public async Task EndAsync(KvFence? fence, CancellationToken cancellationToken)
     {
         try
         {
-            await cluster.DeleteAsync(Keyspace, _key, fence, cancellationToken).ConfigureAwait(false);
+            await cluster.DeleteAsync(Keyspace, Key, fence, cancellationToken).ConfigureAwait(false);
         }
         catch (KvPermissionDeniedException) when (WrittenKeys is not null)
         {
             notices.Inform("the restore is complete. The restored users do not permit it to delete its marker, "
-                + (_canExpire ? "which expires in an hour" : $"so run: kvctl del --keyspace {Keyspace} {_key}"));
+                + (_canExpire ? "which expires in an hour" : $"so run: kvctl del --keyspace {Keyspace} {Key}"));
         }
     }
 
@@ -159,12 +175,12 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         while (true)
         {
             ulong? checkedAt = ClusterFeature.CrossRange.IsEnabledAt(map.ClusterVersion)
-                ? await cluster.RevisionAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) : null;
+                ? await cluster.RevisionAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false) : null;
             if (await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false) is { } other) return other;
 
             var creation = checkedAt is { } revision
-                ? cluster.TryCreateSinceAsync(Keyspace, _key, _stored, revision, cancellationToken)
-                : cluster.TryCreateAsync(Keyspace, _key, _stored, fence: null, cancellationToken);
+                ? cluster.TryCreateSinceAsync(Keyspace, Key, _stored, revision, cancellationToken)
+                : cluster.TryCreateAsync(Keyspace, Key, _stored, fence: null, cancellationToken);
             if (await creation.ConfigureAwait(false)) return null;
         }
     }
@@ -178,8 +194,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         _progress = creates ? started[..^CreatesSuffix.Length] : started;
         ExpiredKeys = TakeCount(ExpiredSeparator);
         WrittenKeys = TakeCount(WrittenSeparator);
-        RequireSameTreatmentOfExpiredKeys(identity);
-        if (target.SkipsExpired) Started = FindStart() ?? Started;
+        KeepTreatmentOfExpiredKeys(identity);
+        if (SkipsExpired) Started = FindStart() ?? Started;
 
         identity += Mode;
         if (!_progress.StartsWith(identity, StringComparison.Ordinal)
@@ -187,7 +203,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             || segments > source.Segments.Count)
             throw new KvBackupException(KvBackupError.Failed,
                 $"a different restore into this target is unfinished ({started}). Run that restore again, or "
-                + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
+                + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {Key}");
 
         Ambient.Sometimes("a restore resumes");
         notices.Inform("resuming an unfinished restore");
@@ -214,16 +230,24 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         _progress.Split(' ') is [.., var text, _] && long.TryParse(text, NumberStyles.None, null, out var ticks)
         && ticks <= DateTimeOffset.MaxValue.UtcTicks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
 
-    /// <summary>After a change in either direction, the target would have expired keys.</summary>
-    private void RequireSameTreatmentOfExpiredKeys(string identity)
+    /// <summary>
+    /// A restore that may have revived keys continues in that way, because it cannot take them back. The reverse change
+    /// is refused.
+    /// </summary>
+    private void KeepTreatmentOfExpiredKeys(string identity)
     {
         var hasSkipped = _progress.StartsWith(identity + SkipsExpiredWord, StringComparison.Ordinal);
-        if (hasSkipped == target.SkipsExpired || !_progress.StartsWith(identity, StringComparison.Ordinal)) return;
+        if (hasSkipped == SkipsExpired || !_progress.StartsWith(identity, StringComparison.Ordinal)) return;
 
-        throw new KvBackupException(KvBackupError.Failed,
-            $"this restore was started {(hasSkipped ? "with" : "without")} SkipExpired (kvctl: --skip-expired), and "
-            + "is unfinished. Resume it in the same way, or delete its keys and then its marker: kvctl del "
-            + $"--keyspace {Keyspace} {_key}");
+        var startOver = $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {Key}";
+        if (hasSkipped)
+            throw new KvBackupException(KvBackupError.Failed,
+                "this restore was started with SkipExpired (kvctl: without --revive-expired), and is unfinished. "
+                + $"Resume it in the same way, or {startOver}");
+
+        SkipsExpired = false;
+        notices.Warn("this restore revives expired keys, because it was started in that way. To leave them out, "
+            + startOver);
     }
 
     private void RequireSuitable(RestoreSource source, KvClusterMap map)
@@ -239,14 +263,14 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         if (target.IsWholeCluster && omitted.Count > 0
             && source.Full is { Definitions: not { IsComplete: true }, MissingKeyspaces: null })
             notices.Warn($"the backup is partial: it has neither the keyspaces {string.Join(',', omitted)} nor users. "
-                + "To choose another backup, restore from its folder.");
+                + "To choose another backup, name it (kvctl: --backup).");
     }
 
     /// <summary>Returns the marker's text, or null if there is no marker and the target is empty.</summary>
     /// <exception cref="KvBackupException">The target has keys, but no marker.</exception>
     private async Task<string?> ReadOrRequireEmptyAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
-        if (await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) is { } text) return text;
+        if (await cluster.GetAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false) is { } text) return text;
 
         var keyspaces = map.Ranges.Select(range => range.Keyspace).Distinct();
         foreach (var name in keyspaces.Where(name => target.IsWholeCluster || name == target.Into))
@@ -255,7 +279,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             if (count == 0) continue;
 
             // The count can include the marker of a killed run, whose write was applied after the first read.
-            return await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false)
+            return await cluster.GetAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false)
                 ?? throw NotEmpty(name, count);
         }
 

@@ -1,14 +1,13 @@
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
-using KvStore.Backup.Standby;
 using KvStore.Backup.Storage;
 
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Chooses the full backup and the log segments for a restore from the manifests, verifies their checksums, and warns
-/// if the choice may not be what the user expects.
+/// Chooses the full backup and the log segments for a restore from the manifests, and verifies their checksums. It
+/// refuses a choice that may not be what the user expects.
 /// </summary>
 internal sealed class RestoreSourceSelector
 {
@@ -26,6 +25,9 @@ internal sealed class RestoreSourceSelector
     private readonly byte[]? _userKey;
     private readonly Notices _notices;
 
+    /// <summary>The candidates that were skipped, each with its fault.</summary>
+    private readonly List<(RestoreCandidate Candidate, KvBackupException Error)> _corrupt = [];
+
     private RestoreSourceSelector(BackupCatalog backups, LogCatalog logs, RestoreTarget target, byte[]? userKey,
         Notices notices) =>
         (_backups, _logs, _target, _userKey, _notices) = (backups, logs, target, userKey, notices);
@@ -37,11 +39,13 @@ internal sealed class RestoreSourceSelector
     /// <param name="now">The current time.</param>
     /// <param name="notices">Receives the warnings.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <exception cref="KvBackupException">Nothing matches, the key is wrong, or a needed file is corrupt.</exception>
+    /// <exception cref="KvBackupException">
+    /// Nothing matches, the user must name a backup, the key is wrong, or a needed file is corrupt.
+    /// </exception>
     public static async Task<RestoreSource> SelectAsync(IBackupStorage storage, RestoreTarget target, long? at,
         byte[]? userKey, DateTimeOffset now, Notices notices, CancellationToken cancellationToken)
     {
-        var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var backups = await BackupCatalog.ReadAsync(storage, userKey, cancellationToken).ConfigureAwait(false);
         var newest = backups.RequireNewest();
         backups.WarnOfUnreadable(notices);
         // A backup of all keyspaces is always eligible, because its log also contains the keyspaces that were created
@@ -49,49 +53,54 @@ internal sealed class RestoreSourceSelector
         var eligible = backups.Finished.FindAll(backup =>
             backup.Manifest.Definitions is not { IsComplete: false }
             || backup.Manifest.Keyspaces.Any(target.Includes));
-        var unknown = new KvBackupException(KvBackupError.NotFound,
-            $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'. If it was dropped, choose an earlier recovery "
-            + "point (kvctl: --at).");
-        if (newest.Manifest.MissingKeyspaces?.Exists(target.Includes) == true && !target.IsWholeCluster)
-            newest.WarnIfPartial(notices);
-        if (eligible.Count == 0) throw unknown;
-        var logs = await LogCatalog.ReadAsync(storage, eligible, cancellationToken).ConfigureAwait(false);
+        if (eligible.Count == 0) throw NoKeyspace(newest, target);
+
+        var logs = await LogCatalog.ReadAsync(storage, eligible, userKey, cancellationToken).ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
-        var candidates = at is { } point ? Covering(logs, point, target, storage)
-            : NewestFirst(eligible, logs).FindAll(candidate => candidate.Keyspaces.Any(target.Includes));
-        if (candidates.Count == 0) throw unknown;
+        var candidates = at is { } point ? Covering(logs, point, target, storage) : NewestFirst(eligible, logs, target);
+        if (candidates.Count == 0) throw NoKeyspace(newest, target);
+
         var selector = new RestoreSourceSelector(backups, logs, target, userKey, notices);
-        var source = await selector.OpenFirstIntactAsync(candidates, at, cancellationToken).ConfigureAwait(false);
-        selector.CheckKeyspaces(source, target);
-        if (target.IsWholeCluster) new StoredBackup(source.Folder, source.Full).WarnIfPartial(notices);
-        if (at is null) selector.CheckForLaterWrites(source);
+        var source = await selector.ChooseAsync(storage, candidates, at, cancellationToken).ConfigureAwait(false);
+
         if (at is null) selector.WarnOfOmittedWrites(source);
-        selector.WarnOfDoubts(source, now);
-        if (target.IsWholeCluster)
-            await PromotionMarker.WarnAsync(storage, source.Full.ClusterId, "Its later writes are not restored.",
-                notices.Warn, cancellationToken).ConfigureAwait(false);
+        if (source.Full.Started > now + ClockSkewMax)
+            notices.Warn($"{source.Folder.Path} is dated in the future, so a clock is wrong. This machine's clock "
+                + "decides which keys have expired.");
         return source;
     }
+
+    private static KvBackupException NoKeyspace(StoredBackup newest, RestoreTarget target) =>
+        new(KvBackupError.NotFound, $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'. "
+            + (newest.Manifest.MissingKeyspaces?.Exists(target.Includes) == true
+                ? "It is a partial backup, which was taken while the keyspace was unavailable."
+                : "If it was dropped, choose an earlier recovery point (kvctl: --at)."));
 
     /// <summary>
     /// Orders the candidates from newest to oldest. A full backup with its log is preferred to the same backup alone.
     /// </summary>
-    private static List<Candidate> NewestFirst(List<StoredBackup> backups, LogCatalog logs) =>
-    [
-        .. logs.Windows.Select(window => new Candidate(window.Base, window))
-            .Concat(Enumerable.Reverse(backups).Select(backup => new Candidate(backup, null)))
-            .OrderByDescending(candidate =>
-                Math.Max(candidate.Window?.Until ?? 0, candidate.Backup.Manifest.Started.ToUnixTimeSeconds()))
-            .ThenByDescending(candidate => candidate.Backup.Manifest.Started)
-            .DistinctBy(candidate => candidate.Backup.Folder),
-    ];
+    private static List<RestoreCandidate> NewestFirst(List<StoredBackup> backups, LogCatalog logs, RestoreTarget target)
+    {
+        var withLog = logs.Windows.Select(window => new RestoreCandidate(window.Base, window, target.Keyspace));
+        var alone = Enumerable.Reverse(backups).Select(backup => new RestoreCandidate(backup, null, target.Keyspace));
+        return
+        [
+            .. withLog.Concat(alone)
+                .OrderByDescending(candidate => candidate.Until)
+                .ThenByDescending(candidate => candidate.Backup.Manifest.Started)
+                .DistinctBy(candidate => candidate.Backup.Folder)
+                .Where(candidate => candidate.Keyspaces.Any(target.Includes)),
+        ];
+    }
 
-    private static List<Candidate> Covering(LogCatalog logs, long point, RestoreTarget target, IBackupStorage storage)
+    private static List<RestoreCandidate> Covering(LogCatalog logs, long point, RestoreTarget target,
+        IBackupStorage storage)
     {
         var all = logs.Windows.ConvertAll(window => window with { Last = window.Last.Of(target.Keyspace) });
-        var covering = all.FindAll(window => window.From <= point && point <= window.Until);
+        var covering = Enumerable.Reverse(all).Where(window => window.From <= point && point <= window.Until).ToList();
         if (covering.Count > 0)
-            return [.. Enumerable.Reverse(covering).Select(found => new Candidate(found.Base, found))];
+            return covering.ConvertAll(each => new RestoreCandidate(each.Base, each, target.Keyspace));
+
         var windows = RecoveryWindow.Merge(all)
             .ConvertAll(window => $"{RecoveryPoints.Format(window.From)} to {RecoveryPoints.Format(window.Until)}");
         throw new KvBackupException(KvBackupError.NotFound,
@@ -100,24 +109,64 @@ internal sealed class RestoreSourceSelector
                 : "it has no continuous backup. Omit the recovery point (kvctl: --at) to restore the newest backup."));
     }
 
-    private async Task<RestoreSource> OpenFirstIntactAsync(List<Candidate> candidates, long? at,
+    private async Task<RestoreSource> ChooseAsync(IBackupStorage storage, List<RestoreCandidate> candidates, long? at,
         CancellationToken cancellationToken)
+    {
+        var permitted = _target.Backup is { } name ? [FindNamed(candidates, name)] : candidates;
+        var (chosen, source) = await OpenFirstIntactAsync(permitted, at, cancellationToken).ConfigureAwait(false);
+        RequireKeyspace(source);
+
+        var doubts = new RestoreDoubts(_backups, _target, chosen, source);
+        doubts.AddOtherClusters(candidates);
+        doubts.AddMissingKeyspaces();
+        doubts.AddUnsavedDrops();
+        if (at is null)
+            await doubts.AddNewerDataAsync(storage, _logs, _corrupt, cancellationToken).ConfigureAwait(false);
+
+        var isNamed = _target.Backup is not null || _backups.IsSingleBackup;
+        if (doubts.Reasons.Count > 0 && !isNamed)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"nothing was restored: {string.Join("; ", doubts.Reasons)}. "
+                + RestoreCandidate.DescribeChoice([.. candidates.Except(_corrupt.Select(each => each.Candidate))]));
+
+        doubts.Reasons.ForEach(_notices.Warn);
+        return source;
+    }
+
+    private RestoreCandidate FindNamed(List<RestoreCandidate> candidates, string name)
+    {
+        foreach (var (folder, error) in _backups.Unreadable)
+            if (HasName(folder)) throw error;
+
+        return candidates.Find(candidate => HasName(candidate.Backup.Folder))
+            ?? throw new KvBackupException(KvBackupError.NotFound,
+                $"no backup named '{name}' has the selected keyspace and recovery point. "
+                + RestoreCandidate.DescribeChoice(candidates));
+
+        bool HasName(BackupFolder folder) => folder.Name == name || folder.Path == name;
+    }
+
+    private async Task<(RestoreCandidate, RestoreSource)> OpenFirstIntactAsync(List<RestoreCandidate> candidates,
+        long? at, CancellationToken cancellationToken)
     {
         for (var i = 0; ; i++)
         {
-            var ((folder, _), window) = candidates[i];
+            var candidate = candidates[i];
             RestoreSource source;
             try
             {
-                source = await OpenFullBackupAsync(folder, cancellationToken).ConfigureAwait(false);
+                source = await OpenFullBackupAsync(candidate.Backup.Folder, cancellationToken).ConfigureAwait(false);
             }
             catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt && i + 1 < candidates.Count)
             {
-                BackupCatalog.WarnOfSkipping(folder, e, _notices);
+                BackupCatalog.WarnOfSkipping(candidate.Backup.Folder, e, _notices);
+                _corrupt.Add((candidate, e));
                 continue;
             }
-            return window is null ? source
-                : await AddLogAsync(source, window, at, cancellationToken).ConfigureAwait(false);
+
+            if (candidate.Window is { } window)
+                source = await AddLogAsync(source, window, at, cancellationToken).ConfigureAwait(false);
+            return (candidate, source);
         }
     }
 
@@ -158,34 +207,15 @@ internal sealed class RestoreSourceSelector
             .ConfigureAwait(false);
     }
 
-    private void CheckKeyspaces(RestoreSource source, RestoreTarget target)
+    private void RequireKeyspace(RestoreSource source)
     {
-        var drops = source.Segments.Drops.FindAll(drop => target.Includes(drop.Name));
-        if (!source.KeyspaceNames.Any(target.Includes))
-            throw new KvBackupException(KvBackupError.NotFound,
-                $"{source.Folder.Path} has no keyspace '{target.Keyspace}' at the recovery point"
-                + (drops is [.., var last] ? ". It was dropped; choose a recovery point (kvctl: --at) no later than "
-                    + RecoveryPoints.Format(last.Second) : ""));
-        foreach (var drop in drops.Where(drop => drop.SavedSecond < source.At && source.At <= drop.Second))
-            _notices.Warn($"the keyspace '{drop.Name}' lacks its writes from {RecoveryPoints.Format(drop.SavedSecond)} "
-                + "on, because it was dropped before they were saved");
-    }
+        if (source.KeyspaceNames.Any(_target.Includes)) return;
 
-    /// <summary>
-    /// Warns about logs that have newer writes than the source but cannot be applied to it. Throws instead if the
-    /// source has no log and such a log has a corrupt segment.
-    /// </summary>
-    private void CheckForLaterWrites(RestoreSource source)
-    {
-        var newest = source.Segments.Last?.Written ?? source.Full.Finished;
-        foreach (var (log, last) in _logs.Logs)
-        {
-            if (log.Name == source.Log?.Name || last?.Written <= newest) continue;
-            if (source.Log is null && log.CorruptSegments.Values.FirstOrDefault() is { } corruption) throw corruption;
-            if (last is not null)
-                _notices.Warn($"{log.Files.Path} continues until {RecoveryPoints.Format(last.Written)}, but its writes "
-                    + "are not restored, because no intact full backup belongs to them");
-        }
+        var drop = source.Segments.Drops.FindLast(each => _target.Includes(each.Name));
+        throw new KvBackupException(KvBackupError.NotFound,
+            $"{source.Folder.Path} has no keyspace '{_target.Keyspace}' at the recovery point"
+            + (drop is null ? "" : ". It was dropped; choose a recovery point (kvctl: --at) no later than "
+                + RecoveryPoints.Format(drop.SavedSecond)));
     }
 
     private void WarnOfOmittedWrites(RestoreSource source)
@@ -194,26 +224,5 @@ internal sealed class RestoreSourceSelector
         _notices.Warn($"the writes from {RecoveryPoints.Format(source.Cut.Before)} to "
             + $"{RecoveryPoints.Format(last.Latest)} are not restored, because they may contain parts of transactions: "
             + $"range {last.Ranges.MinBy(range => range.Second)!.Range} is not stored beyond the first of these times");
-    }
-
-    private void WarnOfDoubts(RestoreSource source, DateTimeOffset now)
-    {
-        var full = source.Full;
-        var otherClusters = _backups.Finished.Select(backup => backup.Manifest.ClusterId).Except([full.ClusterId]);
-        if (string.Join(", ", otherClusters) is { Length: > 0 } others)
-            _notices.Warn($"the location also holds backups of other clusters ({others}). To choose one of them, "
-                + "restore from its folder.");
-        if (_backups.Finished.FindLast(other => other.Manifest.ClusterId == full.ClusterId
-            && other.Manifest.Finished < full.Started && full.IsBehind(other.Manifest)) is { } ahead)
-            _notices.Warn($"the earlier backup {ahead.Folder.Path} has higher revisions than the chosen one. The "
-                + "cluster was rebuilt in between, or a clock was wrong.");
-        if (full.Started > now + ClockSkewMax)
-            _notices.Warn($"{source.Folder.Path} is dated in the future, so it may not be the newest backup");
-    }
-
-    private sealed record Candidate(StoredBackup Backup, RecoveryWindow? Window)
-    {
-        public IEnumerable<string> Keyspaces =>
-            Backup.Manifest.Keyspaces.Concat(Window?.Last.Ranges.Select(range => range.Keyspace) ?? []);
     }
 }

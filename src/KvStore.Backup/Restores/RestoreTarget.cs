@@ -15,6 +15,12 @@ internal sealed record RestoreTarget(string? Keyspace, KvBytes Prefix, string? I
     /// <inheritdoc cref="KvRestoreOptions.SkipExpired"/>
     public bool SkipsExpired { get; init; }
 
+    /// <inheritdoc cref="KvRestoreOptions.Backup"/>
+    public string? Backup { get; init; }
+
+    /// <summary>The id of the cluster that receives a prefix, whose own backups are never foreign.</summary>
+    public string? ClusterId { get; init; }
+
     public bool IsWholeCluster => Keyspace is null;
 
     public bool Includes(string keyspace) => IsWholeCluster || keyspace == Keyspace;

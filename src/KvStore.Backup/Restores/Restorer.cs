@@ -29,6 +29,7 @@ internal sealed class Restorer
     private readonly Notices _notices;
     private readonly RestoreMarker _marker;
     private readonly RestoreLock _lock;
+    private readonly RestoreProgress _progress;
     private readonly EntryBatcher _batcher;
     private readonly EntryWriter _writer;
     private readonly QueueRestorer _queues;
@@ -61,9 +62,10 @@ internal sealed class Restorer
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
         _marker = new RestoreMarker(cluster, target, notices) { Started = time.GetUtcNow() };
         _lock = new RestoreLock(cluster, target, notices);
+        _progress = new RestoreProgress(cluster, target, _marker, _lock);
         _batcher = new EntryBatcher(WriteBatchAsync, time);
-        _writer = new EntryWriter(cluster, target, _marker, _lock, _granted, notices);
-        _queues = new QueueRestorer(cluster, _marker, _lock, notices);
+        _writer = new EntryWriter(cluster, target, _marker, _lock, _progress, _granted, notices);
+        _queues = new QueueRestorer(cluster, _marker, _lock, _progress, notices);
     }
 
     /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
@@ -71,6 +73,8 @@ internal sealed class Restorer
 
     /// <summary>Receives the saved users after the last key. If it is null, the users are not restored.</summary>
     public IKvUsers? Users { get; init; }
+
+    private long RestoredKeys => _batcher.Written + _progress.SkippedKeys;
 
     private long ExpiredKeys => _marker.ExpiredKeys ?? _expired?.Count ?? 0;
 
@@ -84,7 +88,8 @@ internal sealed class Restorer
         _notices.Inform($"restoring {source.Describe()}");
         _recoveryPoint = source.At is { } at
             ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.Last?.Written;
-        if (_target.SkipsExpired) _expired = new ExpiredKeyFilter(_marker.Started, _recoveryPoint);
+        if (_marker.SkipsExpired)
+            _expired = new ExpiredKeyFilter(_marker.Started, _recoveryPoint, source.Full.Finished ?? _marker.Started);
         try
         {
             if (_marker.WrittenKeys is null) await TakeOverAsync(cancellationToken).ConfigureAwait(false);
@@ -100,19 +105,18 @@ internal sealed class Restorer
                 throw new KvBackupException(KvBackupError.Failed, "the restore has lost its lock, usually to another "
                     + "run of it. Let that run finish. If there is none, run the restore again.", e);
 
-            _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
+            _notices.Inform($"the restore stopped after at least {RestoredKeys} keys. Run it again to resume it.");
             throw;
         }
         finally
         {
             await _lock.ReleaseAsync().ConfigureAwait(false);
         }
-        if (_target.SkipsExpired) _notices.Inform($"expired keys left out: {ExpiredKeys}");
-        _writer.ThrowIfConflicts(_batcher.Written);
-        if (_batcher.Written + ExpiredKeys == 0)
-            _notices.Warn("no keys were restored: the backup has none" + (_target.IsWholeCluster ? ""
-                : $" that begin with '{_target.Prefix}' in keyspace '{_target.Keyspace}'"));
-        return source.ToResult(_batcher.Written) with { ExpiredKeys = ExpiredKeys };
+        if (ExpiredKeys > 0)
+            _notices.Inform($"expired keys left out: {ExpiredKeys}. To restore them too, delete the restored keys and "
+                + "repeat the restore without SkipExpired (kvctl: with --revive-expired).");
+        _writer.ThrowIfConflicts(RestoredKeys);
+        return source.ToResult(RestoredKeys) with { ExpiredKeys = ExpiredKeys };
     }
 
     private async Task TakeOverAsync(CancellationToken cancellationToken)
@@ -122,23 +126,24 @@ internal sealed class Restorer
     }
 
     /// <summary>
-    /// Restores the users, and deletes the marker. The write that ends the keys is fenced, so that no run reports
-    /// success while another one still writes keys.
+    /// Deletes the progress, restores the users, and deletes the marker. The write that ends the keys is fenced, so
+    /// that no run reports success while another one still writes keys.
     /// </summary>
     private async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
     {
-        if (Users is null || await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is not [_, ..] saved)
+        await _marker.EndKeysAsync(RestoredKeys, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
+        await _progress.DeleteAsync(cancellationToken).ConfigureAwait(false);
+
+        if (Users is not null && await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..] saved)
         {
-            await _marker.EndAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
-            return;
+            await _marker.BeginUsersAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
+
+            // The restored users may not permit the release.
+            await _lock.ReleaseAsync().ConfigureAwait(false);
+            await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
         }
 
-        await _marker.EndKeysAsync(_batcher.Written, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
-
-        // The restored users may not permit the release.
-        await _lock.ReleaseAsync().ConfigureAwait(false);
-        await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
-        await _marker.EndAsync(fence: null, cancellationToken).ConfigureAwait(false);
+        await _marker.EndAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task RestoreKeyspacesAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
@@ -153,6 +158,7 @@ internal sealed class Restorer
         _batcher.Written = _decided.Count - ExpiredKeys;
         // An index belongs to its records, so it is restored even where the keyspace keeps its own definition.
         await BuildIndexesAsync(PrecedesRecords).ConfigureAwait(false);
+        await _progress.LoadAsync(cancellationToken).ConfigureAwait(false);
         await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
         await BuildIndexesAsync(index => !PrecedesRecords(index)).ConfigureAwait(false);
         if (keyspaces is not null)
@@ -202,7 +208,8 @@ internal sealed class Restorer
         {
             var range = ranges[file.Range];
             var entries = (await source.Folder.ReadFileAsync(file, stop).ConfigureAwait(false))
-                .ReadEntries(source.Key, range.Keyspace).Where(entry => !_decided.Contains((range.Keyspace, entry.Key)))
+                .ReadEntries(source.Key, range.Keyspace).Select((entry, line) => entry with { Line = line })
+                .Where(entry => !_decided.Contains((range.Keyspace, entry.Key)))
                 .Select(entry => entry.AsOf(_recoveryPoint ?? range.At));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), stop).ConfigureAwait(false);
             await meter.AddAsync(file.Bytes, stop).ConfigureAwait(false);
@@ -210,7 +217,9 @@ internal sealed class Restorer
 
         async Task WriteAsync(IEnumerable<BackupEntry> entries, string path, CancellationToken stop)
         {
-            foreach (var batch in EntryBatcher.Split(WithoutExpired(MapToTarget(entries))))
+            var file = Path.GetFileName(path);
+            var unrestored = MapToTarget(entries).Where(entry => !_progress.CountIfRestored(file, entry));
+            foreach (var batch in EntryBatcher.Split(WithoutExpired(unrestored)))
             {
                 await sending.WaitAsync(stop).ConfigureAwait(false);
                 try
@@ -245,6 +254,7 @@ internal sealed class Restorer
         {
             var keyspace = _target.Into ?? entry.Keyspace;
             if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
+            if (RestoreProgress.IsRecord(entry.Key)) continue;
             yield return entry with
             {
                 Keyspace = keyspace, Key = key, Lease = entry.Lease is { } id ? NameOf(entry.Keyspace, id) : null,
@@ -252,8 +262,7 @@ internal sealed class Restorer
         }
     }
 
-    /// <summary>Leaves out the expired keys if that was requested. The others then keep their deadlines.</summary>
-    /// <remarks>A resumed restore also leaves out the keys that it wrote earlier and that have expired since.</remarks>
+    /// <summary>Leaves out the expired keys, unless they are to be revived. The others keep their deadlines.</summary>
     private IEnumerable<BackupEntry> WithoutExpired(IEnumerable<BackupEntry> entries)
     {
         if (_expired is not { } expired) return entries;
@@ -316,9 +325,10 @@ internal sealed class Restorer
     {
         try
         {
+            var file = Path.GetFileName(path);
             if (!_target.IsWholeCluster)
-                batch = await _queues.WriteAsync(batch, cancellationToken).ConfigureAwait(false);
-            await _writer.WriteAsync(batch, cancellationToken).ConfigureAwait(false);
+                batch = await _queues.WriteAsync(file, batch, cancellationToken).ConfigureAwait(false);
+            await _writer.WriteAsync(file, batch, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {

@@ -175,10 +175,12 @@ internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandb
         if (_applier?.BlockedAt is { } next
             && await backup.LogNamed(position!.Log).IsOnlyListedAsync(next, cancellationToken).ConfigureAwait(false))
             return false;
-        var backups = await BackupCatalog.ReadAsync(backup.Storage, cancellationToken).ConfigureAwait(false);
-        backups.RequireKnownFormats();
-        var logs = await LogCatalog.ReadAsync(backup.Storage, backups.Finished, cancellationToken)
+        var backups = await BackupCatalog.ReadAsync(backup.Storage, backup.UserKey, cancellationToken)
             .ConfigureAwait(false);
+        backups.RequireKnownFormats();
+        var logs = await LogCatalog.ReadAsync(backup.Storage, backups.Finished, backup.UserKey, cancellationToken)
+            .ConfigureAwait(false);
+        if (position is null) BackupSourceCluster.CheckForFollower(backups, logs);
         if (position is null) source = logs.Newest?.Last.ClusterId;
         var windows = logs.Windows.FindAll(window => window.From <= window.Until && window.Last.ClusterId == source
             && window.Base.Manifest.Definitions is not null && (position is null || GetsFurther(window, position)));

@@ -176,6 +176,8 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
     private static string? FindDifference(BackupEntry wanted, BackupEntry found) =>
         wanted.Value != found.Value ? "has another value"
         : Math.Min(wanted.Version, long.MaxValue) != found.Version ? "has another version"
+        // The standby stores the lease that a put has created for its own key as a TTL.
+        : wanted is { Lease: not null, Expires: not null } && found.Expires is not null ? null
         : wanted.Lease is null != found.Lease is null ? "differs in its lease"
         : wanted.Lease is null && wanted.Expires is null != found.Expires is null ? "differs in its TTL"
         : null;
@@ -187,7 +189,7 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
     private static string? FindEtcdDifference(BackupEntry wanted, BackupEntry found) => FindDifference(wanted, found)
         ?? (wanted.CreateRevision != found.CreateRevision
             ? "has another create revision. If a release before 0.7.0 has copied it, set up the standby again"
-            : wanted.LeaseId != found.LeaseId ? "differs in its lease" : null);
+            : wanted.Expires is null && wanted.LeaseId != found.LeaseId ? "differs in its lease" : null);
 
     private void Count(string keyspace, KvBytes key, string? difference)
     {

@@ -120,17 +120,18 @@ internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
     }
 
     /// <summary>
-    /// A key keeps the time at which it expires in the source. A lease gets its full TTL, because the backup does not
-    /// record renewals.
+    /// A key keeps the time at which it expires in the source, also if a put has created a lease for that purpose. Any
+    /// other lease gets its full TTL, because the backup does not record renewals.
     /// </summary>
     private KvEntry Convert(BackupEntry entry, ILookup<string, BackupLease> leases)
     {
-        var ttl = entry.Expires is null ? null : entry.AsOf(time.GetUtcNow()).TimeToLive;
         var converted = new KvEntry(entry.Key, entry.Value, entry.CreateRevision, entry.ModRevision,
             Math.Min(entry.Version, long.MaxValue), default);
-        if (entry.Lease is not { } id) return converted with { TimeToLive = ttl };
+        if (entry.Expires is not null) return converted with { TimeToLive = entry.AsOf(time.GetUtcNow()).TimeToLive };
+        if (entry.Lease is not { } id) return converted;
+
         var lease = leases[BackupLease.NameIn(entry.Keyspace, id)].Concat(leases[id]).FirstOrDefault();
-        var full = lease is null ? ttl ?? Restorer.UnknownLeaseTtl : TimeSpan.FromMilliseconds(lease.TtlMs);
+        var full = lease is null ? Restorer.UnknownLeaseTtl : TimeSpan.FromMilliseconds(lease.TtlMs);
         return converted with
         {
             Lease = entry.LeaseId,

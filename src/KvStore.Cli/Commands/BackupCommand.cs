@@ -36,12 +36,20 @@ internal static class BackupCommand
         Description = "The file with the encryption key: 32 random bytes in base64", HelpName = "FILE",
     };
 
-    internal static KvBackupStore Open(string location, string? keyFile, CommandContext context,
-        BackupReporter reporter) => new(location, context.Console.ConfigureBackups(new KvBackupStoreOptions
+    internal static Option<bool> AllowPlaintext() => new("--allow-plaintext")
     {
-        EncryptionKey = keyFile is null ? null : BackupKeyFile.Read(keyFile), Logger = reporter,
-        S3Settings = context.Console.Environment,
-    }));
+        Description = "Without --key-file: write plain text although the cluster or the newest backup is encrypted",
+    };
+
+    internal static KvBackupStore Open(string location, string? keyFile, CommandContext context,
+        BackupReporter reporter, bool allowsPlaintext = false) =>
+        new(location, context.Console.ConfigureBackups(new KvBackupStoreOptions
+        {
+            EncryptionKey = keyFile is null ? null : BackupKeyFile.Read(keyFile),
+            AllowPlaintext = allowsPlaintext,
+            Logger = reporter,
+            S3Settings = context.Console.Environment,
+        }));
 
     internal static TimeSpan? ReadAge(ParseResult parsed, Option<string?> option) =>
         parsed.GetValue(option) is { } text ? Durations.Parse(text, option.Name, KvPruneOptions.KeepForMax) : null;
@@ -53,7 +61,7 @@ internal static class BackupCommand
     private static Command Create(CommandBuilder builder)
     {
         var location = new Argument<string>("DIR") { Description = LocationHelp };
-        var (full, keyFile) = (new BackupOptions(), KeyFile());
+        var (full, keyFile, plaintext) = (new BackupOptions(), KeyFile(), AllowPlaintext());
         var allowPartial = new Option<bool>("--allow-partial")
         {
             Description = "Leave out the keyspaces that are unavailable, and record them as missing in the backup",
@@ -65,14 +73,14 @@ internal static class BackupCommand
                 + "resumed.", "kvctl backup create backups");
         command.Add(location);
         full.AddTo(command);
-        command.Add(allowPartial);
-        command.Add(keyFile);
+        foreach (var option in (Option[])[allowPartial, keyFile, plaintext]) command.Add(option);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             context.Console.ReportsProgress = true;
             using var reporter = new BackupReporter(context.Console);
             var options = full.Read(parsed, reporter) with { AllowPartial = parsed.GetValue(allowPartial) };
-            using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
+            using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter,
+                parsed.GetValue(plaintext));
             await using var client = await context.ConnectAsync(token);
             var backup = await store.CreateBackupAsync(client, options, token);
             reporter.ClearBar();

@@ -14,7 +14,7 @@ internal static class BackupRunCommand
         var every = Time("--every", "How often new writes are stored; default: 5s");
         var fullEvery = Time("--full-every", "How often a full backup is taken; default: 24h");
         var keepFor = Time("--keep-for", "The retention period, such as 7d. Older backups in DIR are pruned");
-        var (full, keyFile) = (new BackupOptions(), BackupCommand.KeyFile());
+        var (full, keyFile, plaintext) = (new BackupOptions(), BackupCommand.KeyFile(), BackupCommand.AllowPlaintext());
         var command =
             CommandBuilder.New("run",
                 "Runs a continuous backup for point-in-time recovery (PITR) until interrupted. Prints the first "
@@ -24,6 +24,7 @@ internal static class BackupRunCommand
         foreach (var option in (Option[])[every, fullEvery, keepFor]) command.Add(option);
         full.AddTo(command);
         command.Add(keyFile);
+        command.Add(plaintext);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             context.Console.ReportsProgress = true;
@@ -39,8 +40,8 @@ internal static class BackupRunCommand
                     context.Print(FirstRecoveryPoint(BackupCommand.Format(from)));
                 },
             };
-            using var store =
-                BackupCommand.Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
+            using var store = BackupCommand.Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context,
+                reporter, parsed.GetValue(plaintext));
             await using var client = await context.ConnectAsync(token);
             try
             {

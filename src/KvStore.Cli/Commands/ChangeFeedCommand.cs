@@ -30,8 +30,8 @@ internal static class ChangeFeedCommand
 
         var command = CommandBuilder.New("change-feed",
             "Prints the changes in a continuous backup as JSON Lines. Without --from and --resume, it starts with a "
-            + "put for every stored key. A checkpoint line marks each consistent state, and has the position from "
-            + "which to resume.",
+            + "reset line, which empties the consumer's copy, and a put for every stored key. A checkpoint line marks "
+            + "each consistent state, and has the position from which to resume.",
             "kvctl change-feed backups --prefix user/ --follow");
         command.Add(location);
         foreach (var option in (Option[])[prefix, from, resume, follow, keyFile]) command.Add(option);

@@ -55,6 +55,7 @@ internal static class LostKeysCommand
 
         if (survey.Doubt is { } doubt) yield return $"{doubt}. Start all nodes, and repeat this command.";
         else if (survey.Groups.Count > 0)
-            yield return "save this list, and run `kvctl replica accept-loss`. Then restore the keys from a backup.";
+            yield return "save this list and the output of `kvctl backup show`, and run `kvctl replica accept-loss`. "
+                + "Then restore the keys from a backup or a recovery point that precedes their deletion.";
     }
 }

@@ -36,10 +36,19 @@ internal static class RestoreCommand
             HelpName = "with|without|only",
         };
         users.AcceptOnlyFromAmong("with", "without", "only");
+        var backup = new Option<string?>("--backup")
+        {
+            Description = "The full backup to restore, with the log that continues it; default: the newest, unless it "
+                + "is partial, corrupt or possibly of another cluster",
+            HelpName = "NAME",
+        };
         var skipExpired = new Option<bool>("--skip-expired")
         {
-            Description = "Leave out the keys whose TTL or lease has elapsed by now; by default, TTLs continue from "
-                + "the recovery point",
+            Description = "Leave out the keys whose TTL or lease has elapsed by now (default)",
+        };
+        var reviveExpired = new Option<bool>("--revive-expired")
+        {
+            Description = "Continue TTLs and leases from the recovery point, so that keys that have expired return",
         };
         var keyFile = BackupCommand.KeyFile();
         var command =
@@ -48,8 +57,9 @@ internal static class RestoreCommand
                 + "Prints the number of keys. Repeating a failed restore resumes it.",
                 "kvctl put job/1 x && kvctl backup create backups && kvctl restore backups --prefix job/ --as old/job/");
         command.Add(location);
-        foreach (var option in (Option[])[at, prefix, targetPrefix, into, users, skipExpired, keyFile])
+        foreach (var option in (Option[])[at, backup, prefix, targetPrefix, into, users, skipExpired, reviveExpired])
             command.Add(option);
+        command.Add(keyFile);
         command.Validators.Add(result =>
         {
             if (result.GetValue(prefix) is null
@@ -57,6 +67,8 @@ internal static class RestoreCommand
                 result.AddError("--as and --into require --prefix");
             if (result.GetValue(prefix) is not null && result.GetResult(users) is not null)
                 result.AddError("--prefix restores no users, so it cannot be combined with --users");
+            if (result.GetValue(skipExpired) && result.GetValue(reviveExpired))
+                result.AddError("--skip-expired cannot be combined with --revive-expired");
         });
         return builder.Runs(command, (parsed, context, token) =>
         {
@@ -70,7 +82,8 @@ internal static class RestoreCommand
                 RecoveryPoint = parsed.GetValue(at) is { } text
                     ? DateTimeOffset.FromUnixTimeSeconds(RecoveryPointArgument.Parse(text, at.Name)) : null,
                 Users = Enum.Parse<KvRestoreUsers>(parsed.GetValue(users) ?? "with", ignoreCase: true),
-                SkipExpired = parsed.GetValue(skipExpired),
+                Backup = parsed.GetValue(backup),
+                SkipExpired = !parsed.GetValue(reviveExpired),
             };
             return RunAsync(parsed.GetValue(location)!, parsed.GetValue(keyFile), options, context, token);
         });

@@ -28,6 +28,7 @@ internal sealed class ChangeFeedPrinter : IDisposable
     public void Print(KvChangeFeedBatch batch)
     {
         _batch.SetLength(0);
+        if (batch.Reset) WriteReset();
         foreach (var change in batch.Events) Write(change);
         if (batch.Checkpoint is { } position) Write(position);
 
@@ -48,10 +49,17 @@ internal sealed class ChangeFeedPrinter : IDisposable
         else json.WriteBase64String(base64Name, bytes);
     }
 
+    private void WriteReset()
+    {
+        _lines.Begin().WriteString("event"u8, "reset"u8);
+        _lines.End();
+    }
+
     private void Write(KvChangeFeedEvent change)
     {
         var json = _lines.Begin();
         json.WriteString("event"u8, change.Kind == KvWatchEventKind.Put ? "put"u8 : "delete"u8);
+        if (WatchPrinter.Cause(change.Cause) is { } cause) json.WriteString("cause"u8, cause);
         WriteBytes(json, "key"u8, "key_base64"u8, _keys.Write(change.Key).Span);
 
         if (change.Kind == KvWatchEventKind.Put)

@@ -17,7 +17,7 @@ internal static class WatchPrinter
     public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, Stream output,
         TerminalText shown = default, bool namesCause = false)
     {
-        var kind = (namesCause ? Cause(happened) : null) ?? Kind(happened);
+        var kind = (namesCause ? Cause(happened.Cause) : null) ?? Kind(happened);
         output.Write(Encoding.UTF8.GetBytes($"{happened.Revision}\t{kind}\t"));
         output.Write(shown.Field(keys.Write(happened.Entry.Key).Span));
         output.WriteByte((byte)'\t');
@@ -42,7 +42,7 @@ internal static class WatchPrinter
             json.WriteNumber("range", range);
             json.WriteNumber("revision", happened.Revision);
             json.WriteString("event", Kind(happened));
-            if (Cause(happened) is { } cause) json.WriteString("cause", cause);
+            if (Cause(happened.Cause) is { } cause) json.WriteString("cause", cause);
             JsonPrinter.WriteBytes(json, "key", keys.Write(happened.Entry.Key).Span);
             if (happened.Kind == KvWatchEventKind.Put)
             {
@@ -64,7 +64,7 @@ internal static class WatchPrinter
 
     private static string Kind(KvWatchEvent happened) => happened.Kind == KvWatchEventKind.Put ? "put" : "delete";
 
-    private static string? Cause(KvWatchEvent happened) => happened.Cause switch
+    internal static string? Cause(KvDeletionCause cause) => cause switch
     {
         KvDeletionCause.Expired => "expired",
         KvDeletionCause.LeaseEnded => "lease_ended",

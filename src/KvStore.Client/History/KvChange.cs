@@ -24,4 +24,7 @@ public readonly record struct KvChange(KvEntry Entry, long Second)
 
     /// <summary>If false, the write is certainly not part of a transaction across ranges.</summary>
     public bool MaySpanRanges { get; init; }
+
+    /// <inheritdoc cref="KvWatchEvent.Cause"/>
+    public KvDeletionCause Cause { get; init; }
 }

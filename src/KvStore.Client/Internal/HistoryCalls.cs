@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Grpc.Core;
 using KvStore.Client.History;
 using KvStore.Client.Internal.Routing;
+using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -52,6 +53,7 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
                 {
                     Overdue = KeyTtl.FromMilliseconds(change.OverdueMs) ?? TimeSpan.Zero,
                     EarliestSecond = (long)change.EarliestSecond, MaySpanRanges = change.MaySpanRanges,
+                    Cause = WatchAttempt.CauseOf(change.Cause),
                 };
             }
             more = page.More;

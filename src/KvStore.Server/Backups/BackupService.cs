@@ -122,7 +122,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             response.Changes.Add(new Change
             {
                 OverdueMs = overdue, Kv = ToProto(write, clock), Second = second, EarliestSecond = earliest,
-                MaySpanRanges = second <= page.TransactionSecond,
+                MaySpanRanges = second <= page.TransactionSecond, Cause = (V1.DeletionCause)write.Cause,
             });
         }
         return response;

@@ -1,8 +1,10 @@
+using System.Security.Cryptography;
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Encryption;
 using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Salvage;
@@ -13,15 +15,22 @@ namespace KvStore.Server.Salvage;
 /// <summary>One salvage of a data directory, whose steps docs/internals/formats/salvage.md explains.</summary>
 /// <param name="original">The decrypted, read-only files of the data directory.</param>
 /// <param name="directory">The data directory.</param>
-/// <param name="disk">The file system of <paramref name="target"/>.</param>
-/// <param name="target">The empty directory for the result.</param>
+/// <param name="output">The empty directory for the result.</param>
 /// <param name="stores">The sizes of the record log's pages and files.</param>
-internal sealed class DirectorySalvage(IFileSystem original, string directory, IFileSystem disk, string target,
+internal sealed class DirectorySalvage(IFileSystem original, string directory, SalvageOutput output,
     FasterOptions stores)
 {
     private readonly SortedDictionary<GroupId, SalvagedGroup> _groups = [];
 
-    private string Scratch => $"{target}/scratch";
+    private IFileSystem _scratchFiles = output.Disk;
+
+    /// <summary>The key that encrypts the temporary copy of the records, or null for plain text.</summary>
+    public MasterKey? ScratchKey { get; init; }
+
+    /// <summary>The time of the node's last write, from which the remaining TTLs count.</summary>
+    public DateTimeOffset Stopped { get; init; } = Ambient.Time.GetUtcNow();
+
+    private string Scratch => $"{output.Path}/scratch";
 
     /// <exception cref="IOException">The result cannot be written.</exception>
     /// <exception cref="InvalidDataException">A newer release wrote the directory.</exception>
@@ -31,18 +40,19 @@ internal sealed class DirectorySalvage(IFileSystem original, string directory, I
         using var wal = SalvagedWal.Read(original, $"{directory}/wal", identity?.WalId);
         try
         {
+            CreateScratch();
             var map = RecoverGroups(wal);
             var layout = new SalvagedLayout(map, _groups.Values);
-            using var report = new SalvageReport(new JsonLinesFile(disk, $"{target}/{SalvageReport.FileName}"), layout);
+            using var report = new SalvageReport(output.CreateLines(SalvageReport.FileName), layout);
             report.Notes.AddRange(wal.SkippedFiles.Select(problem => $"A file was skipped: {problem}."));
             foreach (var group in _groups.Values) FinishTransactions(group, map, report);
             ReportLosses(layout, report);
 
-            var backup = new SalvageBackup(disk, $"{target}/{SalvageBackup.FolderName}", layout, report);
+            var backup = new SalvageBackup(output, Stopped, layout, report);
             backup.WriteData();
-            new UnverifiedWrites(disk, target, layout, report).Write();
+            new UnverifiedWrites(output, layout, report).Write();
             report.Finish();
-            disk.SyncDirectory(target);
+            output.Disk.SyncDirectory(output.Path);
 
             // The manifest is last, so that an interrupted salvage leaves no usable backup without its report.
             var cluster = (identity?.ClusterId ?? map?.ClusterId) is { } id ? Convert.ToHexStringLower(id.Span) : "";
@@ -52,8 +62,16 @@ internal sealed class DirectorySalvage(IFileSystem original, string directory, I
         finally
         {
             foreach (var group in _groups.Values) group.Store.Dispose();
-            if (disk.DirectoryExists(Scratch)) disk.DeleteDirectory(Scratch);
+            if (output.Disk.DirectoryExists(Scratch)) output.Disk.DeleteDirectory(Scratch);
         }
+    }
+
+    /// <summary>The scratch directory has the layout of a data directory, and so is encrypted like one.</summary>
+    private void CreateScratch()
+    {
+        output.Disk.CreateDirectory(Scratch);
+        if (ScratchKey is { } key)
+            _scratchFiles = EncryptedFileSystem.Open(output.Disk, Scratch, key, [], RandomNumberGenerator.GetBytes);
     }
 
     private NodeIdentity? ReadIdentity()
@@ -90,7 +108,8 @@ internal sealed class DirectorySalvage(IFileSystem original, string directory, I
 
     private void Recover(GroupId id, SalvagedWal wal)
     {
-        var store = new SalvagedStore(original, $"{directory}/groups/{id}", disk, $"{Scratch}/{id}", stores);
+        var store =
+            new SalvagedStore(original, $"{directory}/groups/{id}", _scratchFiles, $"{Scratch}/groups/{id}", stores);
         var group = _groups[id] = new SalvagedGroup(id, store, wal.LogOf(id));
         RequireSupportedVersion(group);
         group.Replay();

@@ -9,7 +9,6 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 using ZstdSharp;
 
 namespace KvStore.Server.Salvage;
@@ -18,17 +17,18 @@ namespace KvStore.Server.Salvage;
 /// Writes the salvaged state as a full backup (docs/internals/formats/backup.md) with one range per keyspace. The
 /// server does not link the backup library, which needs the SDK and the client of an object store.
 /// </summary>
-internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLayout layout, SalvageReport report)
+internal sealed class SalvageBackup(SalvageOutput output, DateTimeOffset stopped, SalvagedLayout layout,
+    SalvageReport report)
 {
     public const string FolderName = "backup";
     private const int FileBytes = 16 << 20;
 
-    private readonly DateTimeOffset _now = Ambient.Time.GetUtcNow();
+    private readonly string _folder = $"{output.Path}/{FolderName}";
     private readonly List<SalvageManifest.DataFile> _files = [];
 
     public void WriteData()
     {
-        disk.CreateDirectory(folder);
+        output.Disk.CreateDirectory(_folder);
         foreach (var keyspace in layout.Keyspaces) WriteKeys(keyspace);
         WriteLeases();
         if (layout.Meta.State?.Users is { } users)
@@ -36,8 +36,8 @@ internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLay
     }
 
     /// <summary>Makes the backup restorable.</summary>
-    public void WriteManifest(string clusterId) =>
-        DurableFile.Write(disk, folder, "manifest.json", SalvageManifest.Encode(clusterId, _now, layout, _files));
+    public void WriteManifest(string clusterId) => DurableFile.Write(output.Disk, _folder, "manifest.json",
+        SalvageManifest.Encode(clusterId, stopped, layout, _files, output.Key));
 
     /// <summary>Writes in order of revision, which the restore of an etcd keyspace needs.</summary>
     private void WriteKeys(KeyspaceDescriptor keyspace)
@@ -76,7 +76,7 @@ internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLay
         json.WriteNumber("version", Math.Max(record.Version, 1));
         if (record.Lease != 0) json.WriteString("lease", NameOf(record.Lease));
         if ((record.Deadline | record.LeaseDeadline) is not 0 and var deadline)
-            json.WriteString("expires", _now + Remaining(deadline, range.Group));
+            json.WriteString("expires", stopped + Remaining(deadline, range.Group));
         if (range.Descriptor.IsEtcd)
         {
             json.WriteNumber("mod_revision", record.Modified.Value);
@@ -101,7 +101,7 @@ internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLay
                 json.WriteString("lease", prefix + NameOf(lease.Lease));
                 json.WriteNumber("ttl_ms", lease.TimeToLiveUs / 1000);
                 json.WriteNumber("remaining_ms", (long)remaining.TotalMilliseconds);
-                json.WriteString("at", _now);
+                json.WriteString("at", stopped);
                 lines.End();
             }
         }
@@ -111,7 +111,7 @@ internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLay
 
     private static string NameOf(ulong lease) => lease.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>Group time stands still while the node is down, so a TTL continues where it had stopped.</summary>
+    /// <summary>Returns the time that was left when the node stopped.</summary>
     private static TimeSpan Remaining(ulong deadline, SalvagedGroup group) =>
         TimeSpan.FromMicroseconds((long)(deadline - Math.Min(deadline, group.State!.GroupTimeUs)));
 
@@ -119,7 +119,9 @@ internal sealed class SalvageBackup(IFileSystem disk, string folder, SalvagedLay
     {
         using var compressor = new Compressor(level: 1);
         var content = compressor.Wrap(text);
-        DurableFile.Write(disk, folder, name, content);
+        if (output.Key is { } key) content = FileCipher.Encrypt(content, key);
+
+        DurableFile.Write(output.Disk, _folder, name, content);
         _files.Add(new(name, range, count, content.Length, Convert.ToHexStringLower(SHA256.HashData(content))));
     }
 

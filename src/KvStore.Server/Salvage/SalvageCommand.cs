@@ -15,19 +15,25 @@ internal sealed class SalvageCommand(TextWriter output, TextWriter errors)
     public const string Name = "salvage";
     public const int Complete = 0, Failed = 1, InvalidUsage = 2, Partial = 3;
 
+    private const string AllowPlaintext = "--allow-plaintext", Decrypt = "--decrypt";
+
     private const string Help = """
-        Usage: KvStore.Server salvage OUTPUT [--config FILE] [--SETTING VALUE]...
+        Usage: KvStore.Server salvage OUTPUT [--allow-plaintext] [--config FILE] [--SETTING VALUE]...
+               KvStore.Server salvage --decrypt OUTPUT/NAME.jsonl.enc [--config FILE] [--SETTING VALUE]...
 
         Extracts the data of a single node that does not start, or whose replica has stopped, into a backup for
         kvctl restore. Stop the node first. Its data directory is only read.
 
         Pass the node's usual settings. The command uses DataDirectory and the encryption keys.
-        OUTPUT is a new or empty directory. It needs space for the uncompressed records, and is not encrypted.
+        OUTPUT is a new or empty directory. It needs space for the uncompressed records.
 
           OUTPUT/backup               The keys, keyspaces, indexes, leases and users.
           OUTPUT/report.jsonl         The keys and ranges that are lost or may be stale.
           OUTPUT/later-writes.jsonl   Values that clients wrote after a loss, for kvctl import.
           OUTPUT/unassigned-*.jsonl   Keys whose keyspace is unknown, for kvctl import --keyspace.
+
+        The output of an encrypted node is encrypted with its master key, unless you pass --allow-plaintext. Give that
+        key to kvctl restore --key-file. The other files then end in .enc, and --decrypt prints them.
 
         Exit codes:
           0  The backup has every acknowledged write.
@@ -51,7 +57,9 @@ internal sealed class SalvageCommand(TextWriter output, TextWriter errors)
             return Complete;
         }
 
-        if (arguments is not [[not '-', ..] target, .. var settings])
+        var (allowsPlaintext, decrypts) = (arguments.Contains(AllowPlaintext), arguments.Contains(Decrypt));
+        string[] others = [.. arguments.Where(argument => argument is not (AllowPlaintext or Decrypt))];
+        if (others is not [[not '-', ..] target, .. var settings])
         {
             errors.WriteLine("salvage needs an output directory as its first argument; see salvage --help");
             return InvalidUsage;
@@ -61,7 +69,11 @@ internal sealed class SalvageCommand(TextWriter output, TextWriter errors)
         {
             var options = HomeDirectory.Expand(KvStoreServerOptionsReader.Read(settings, environment),
                 directory => Directory.Exists(Path.Combine(directory, "groups")));
-            return Salvage(options, Path.TrimEndingDirectorySeparator(Path.GetFullPath(target)));
+            if (!decrypts)
+                return Salvage(options, Path.TrimEndingDirectorySeparator(Path.GetFullPath(target)), allowsPlaintext);
+
+            JsonLinesFile.Decrypt(target, NodeEncryption.KeysOf(options, FileSystems.ForThisPlatform()), output);
+            return Complete;
         }
         catch (ConfigurationException invalid)
         {
@@ -76,7 +88,7 @@ internal sealed class SalvageCommand(TextWriter output, TextWriter errors)
         }
     }
 
-    private int Salvage(KvStoreServerOptions options, string target)
+    private int Salvage(KvStoreServerOptions options, string target, bool allowsPlaintext)
     {
         var (disk, directory) = (FileSystems.ForThisPlatform(), options.DataDirectory);
         if (!disk.DirectoryExists($"{directory}/groups") && !disk.DirectoryExists($"{directory}/wal"))
@@ -84,15 +96,35 @@ internal sealed class SalvageCommand(TextWriter output, TextWriter errors)
         RequireUsableTarget(disk, directory, target);
 
         using var held = Lock(disk, directory);
-        var unchanged = new UnchangedFileSystem(disk);
-        var original = EncryptedFileSystem.OpenUnchanged(unchanged, directory, NodeEncryption.KeysOf(options, disk));
-        disk.CreateDirectory(target);
-        var report = new DirectorySalvage(original, directory, disk, target, Stores).Run();
+        var keys = NodeEncryption.KeysOf(options, disk);
+        var original = EncryptedFileSystem.OpenUnchanged(new UnchangedFileSystem(disk), directory, keys);
 
-        report.Print(output, target);
-        if (EncryptedFileSystem.IsEncrypted(disk, directory))
-            output.WriteLine($"\nThe files in {target} are not encrypted. Delete them after the restore.");
+        var key = EncryptedFileSystem.IsEncrypted(disk, directory) && !allowsPlaintext ? keys.FirstOrDefault() : null;
+        var result = new SalvageOutput(disk, target, key is null ? null : BackupKey.Generate(key.Export()));
+        disk.CreateDirectory(target);
+        var report = new DirectorySalvage(original, directory, result, Stores)
+        {
+            ScratchKey = key,
+            Stopped = FindLastWrite(directory),
+        }.Run();
+
+        report.Print(output, result);
+        if (key is not null) output.WriteLine($"\nThe files in {target} are encrypted with the master key {key.Id}.");
         return report.IsComplete ? Complete : Partial;
+    }
+
+    /// <summary>
+    /// Returns the time at which the node last wrote its WAL, or the current time if that is unknown. Deadlines are
+    /// stored in group time, which does not advance while the node is down.
+    /// </summary>
+    private static DateTimeOffset FindLastWrite(string directory)
+    {
+        var now = Ambient.Time.GetUtcNow();
+        var wal = new DirectoryInfo($"{directory}/wal");
+        if (!wal.Exists) return now;
+
+        var newest = wal.GetFiles("*.wal*").Max(segment => (DateTimeOffset?)segment.LastWriteTimeUtc);
+        return newest < now ? newest.Value : now;
     }
 
     private static void RequireUsableTarget(IFileSystem disk, string directory, string target)

@@ -14,8 +14,13 @@ internal static class SalvageManifest
     /// <summary>The first backup format that has every field of an index.</summary>
     private const int Format = 6;
 
-    public static byte[] Encode(string clusterId, DateTimeOffset now, SalvagedLayout layout, List<DataFile> files)
+    /// <summary>The format of an encrypted backup.</summary>
+    private const int RedactedFormat = 7;
+
+    public static byte[] Encode(string clusterId, DateTimeOffset stopped, SalvagedLayout layout, List<DataFile> files,
+        BackupKey? key)
     {
+        var now = Ambient.Time.GetUtcNow();
         var leaseNumbers = layout.Groups.Select(group => group.State?.LeaseNumber ?? 0)
             .Append(layout.Map?.Floors.LeaseNumber ?? 0);
         var manifest = new JsonObject
@@ -24,10 +29,10 @@ internal static class SalvageManifest
             ["cluster_id"] = clusterId,
             ["started"] = now,
             ["finished"] = now,
-            ["key"] = null,
+            ["key"] = key?.Wrapped,
             ["lease_number"] = 0,
             ["newest_leases"] = new JsonArray(leaseNumbers.Max()),
-            ["ranges"] = ArrayOf(layout.Keyspaces, keyspace => RangeOf(keyspace, layout, now)),
+            ["ranges"] = ArrayOf(layout.Keyspaces, keyspace => RangeOf(keyspace, layout, stopped)),
             ["files"] = ArrayOf(files, FileOf),
             ["definitions"] = new JsonObject
             {
@@ -36,19 +41,37 @@ internal static class SalvageManifest
                 ["live"] = ArrayOf(layout.Keyspaces, keyspace => DefinitionOf(keyspace, layout.Map)),
                 ["dropped"] = new JsonArray(),
             },
-        }.ToJsonString();
+        };
+        if (key is not null) Redact(manifest, key);
 
-        var checksum = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(manifest)));
-        return Encoding.UTF8.GetBytes($$"""{"manifest":{{manifest}},"sha256":"{{checksum}}"}""");
+        var text = BytesOf(manifest);
+        var checksum = Convert.ToHexStringLower(SHA256.HashData(text));
+        var signature = key is null ? "" : $",\"hmac\":\"{key.Sign(text)}\"";
+        return [.. "{\"manifest\":"u8, .. text, .. Encoding.ASCII.GetBytes($",\"sha256\":\"{checksum}\"{signature}}}")];
     }
 
-    private static JsonObject RangeOf(KeyspaceDescriptor keyspace, SalvagedLayout layout, DateTimeOffset now) => new()
+    /// <summary>Adds the encrypted manifest, and removes the readable fields that contain keys.</summary>
+    private static void Redact(JsonObject manifest, BackupKey key)
+    {
+        manifest["ciphertext"] = Convert.ToBase64String(FileCipher.Encrypt(BytesOf(manifest), key));
+        manifest["format"] = RedactedFormat;
+
+        foreach (var keyspace in manifest["definitions"]!["live"]!.AsArray().Cast<JsonObject>())
+        {
+            keyspace.Remove("spread_prefixes");
+            keyspace.Remove("indexes");
+        }
+    }
+
+    private static byte[] BytesOf(JsonObject manifest) => Encoding.UTF8.GetBytes(manifest.ToJsonString());
+
+    private static JsonObject RangeOf(KeyspaceDescriptor keyspace, SalvagedLayout layout, DateTimeOffset at) => new()
     {
         ["range"] = keyspace.Id.Value,
         ["keyspace"] = keyspace.Name,
         ["keyspace_id"] = StoredIdOf(keyspace),
         ["revision"] = RevisionOf(keyspace, layout),
-        ["at"] = now,
+        ["at"] = at,
         ["complete"] = true,
         ["keys"] = new JsonObject { ["start"] = "", ["end"] = "" },
     };

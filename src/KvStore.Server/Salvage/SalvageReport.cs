@@ -79,18 +79,20 @@ internal sealed class SalvageReport(JsonLinesFile file, SalvagedLayout layout) :
 
     public void Finish() => file.Finish();
 
-    public void Print(TextWriter output, string target)
+    public void Print(TextWriter output, SalvageOutput target)
     {
         output.WriteLine(IsComplete ? $"The salvage is complete. The backup has all {Keys} keys."
-            : $"The salvage is partial. The backup has {Keys} keys, and {target}/{FileName} lists these losses:");
+            : $"The salvage is partial. The backup has {Keys} keys, and {target.PathOf(FileName)} lists these losses:");
         foreach (var line in _shown) output.WriteLine($"  {line}");
         foreach (var (kind, count) in _counts.Where(each => each.Value > ShownPerKindMax))
             output.WriteLine($"  The report has {count - ShownPerKindMax} more lines of the kind '{kind}'.");
         if (_counts.ContainsKey("stale") || _counts.ContainsKey("missing"))
             output.WriteLine("  A transaction that also wrote to other ranges may be incomplete.");
+        if (!IsComplete && target.Key is not null)
+            output.WriteLine($"  To read the report, run: {target.DecryptCommand(FileName)}");
 
         output.WriteLine("\nStart a node with an empty data directory and a different Token, and run:");
-        output.WriteLine($"  kvctl restore {target}/{SalvageBackup.FolderName}");
+        output.WriteLine($"  kvctl restore {target.Path}/{SalvageBackup.FolderName}{target.KeyOption}");
         output.WriteLine("Revisions and fencing tokens then continue above the old ones. Locks are not restored.");
         if (layout.Map is null && _counts.ContainsKey("missing"))
             output.WriteLine("Only a missing etcd keyspace that had been restored before may repeat its revisions.");

@@ -3,7 +3,6 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Salvage;
 
@@ -11,15 +10,14 @@ namespace KvStore.Server.Salvage;
 /// Writes the data that does not belong in the backup, because its outcome or its keyspace is unknown, to files for
 /// <c>kvctl import</c>. The operator decides whether to use them.
 /// </summary>
-internal sealed class UnverifiedWrites(IFileSystem disk, string target, SalvagedLayout layout, SalvageReport report)
+internal sealed class UnverifiedWrites(SalvageOutput output, SalvagedLayout layout, SalvageReport report)
 {
     public const string LaterFileName = "later-writes.jsonl";
 
     /// <summary>Must follow the backup, because it adds unverified records to the groups' stores.</summary>
     public void Write()
     {
-        var path = $"{target}/{LaterFileName}";
-        using var later = new JsonLinesFile(disk, path);
+        using var later = output.CreateLines(LaterFileName);
         foreach (var group in layout.Groups.Where(group => group.Loss is not null))
         {
             group.Store.AddUnverified();
@@ -33,13 +31,13 @@ internal sealed class UnverifiedWrites(IFileSystem disk, string target, Salvaged
         later.Finish();
         report.Notes.Add($"Keys that clients wrote after a loss: {later.Lines}. Each value is the last one found, but "
             + "it may have been refused or changed again. To accept these values, run this last:\n"
-            + $"  kvctl import --file {path}");
+            + $"  {output.ImportCommand(LaterFileName)}");
     }
 
     private void WriteUnassigned(SalvagedGroup group, RangeIncarnation incarnation)
     {
-        var path = $"{target}/unassigned-{group.Id}-{incarnation.Value}.jsonl";
-        using var file = new JsonLinesFile(disk, path);
+        var name = $"unassigned-{group.Id}-{incarnation.Value}.jsonl";
+        using var file = output.CreateLines(name);
         var range = RangeDescription.New(incarnation) with { Revision = new Revision(ulong.MaxValue) };
 
         byte[]? lowest = null, highest = null;
@@ -60,7 +58,7 @@ internal sealed class UnverifiedWrites(IFileSystem disk, string target, Salvaged
         report.Notes.Add($"Group {group.Id} has {file.Lines} keys from {KeyText.Of(lowest)} to {KeyText.Of(highest)} "
             + "whose keyspace is unknown. They may be stale, or left over from a moved range, a dropped keyspace or an "
             + "index. If they belong to a missing range, import them without their leases and TTLs:\n"
-            + $"  kvctl import --file {path} --keyspace NAME");
+            + $"  {output.ImportCommand(name)} --keyspace NAME");
     }
 
     /// <summary>Reads the writes twice, so that only their keys are in memory.</summary>

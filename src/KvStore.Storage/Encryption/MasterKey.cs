@@ -16,6 +16,9 @@ public sealed class MasterKey
     /// <summary>The first 16 hexadecimal digits of the key's SHA-256 hash.</summary>
     public string Id { get; }
 
+    /// <summary>Returns the key's bytes, with which a salvage encrypts its backup.</summary>
+    public byte[] Export() => [.. _key];
+
     /// <param name="text">The key in base64. White space is ignored.</param>
     /// <param name="source">The origin of the text, for the error message.</param>
     /// <exception cref="EncryptionKeyException">The text is not a key.</exception>

@@ -1,6 +1,8 @@
+using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Backup;
 using KvStore.Client;
 
 namespace KvStore.Cli.Tests.LostKeys;
@@ -43,6 +45,44 @@ public sealed class LostKeyCommandTests : IDisposable
             StringComparison.Ordinal);
 
         await AssertWholeAsync(cluster);
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Beside_a_continuous_backup_a_lost_key_is_restored_from_the_point_before_its_deletion()
+    {
+        await using var cluster = await CorruptibleCluster.StartAsync(count: 1);
+        await cluster.DoAsync("put a/1 <a/1>");
+        await cluster.SettleAsync();
+        using var store = new KvBackupStore(_backups);
+        using var stop = new CancellationTokenSource();
+        var backup =
+            store.RunContinuousBackupAsync(cluster.Client, new() { Interval = TimeSpan.FromSeconds(0.5) }, stop.Token);
+        await WaitForBackupAsync();
+        await cluster.CorruptAsync("<a/1>");
+        await cluster.RunAsync("replica verify");
+
+        var until = JsonElement.Parse(await cluster.DoAsync($"backup show {_backups} -o json")).EnumerateArray().Last()
+            .GetProperty("until");
+        Assert.Equal(1, await cluster.AcceptLossAsync());
+        await WaitForBackupAsync();
+
+        var newest = await cluster.RunAsync($"restore {_backups} --prefix a/1");
+        Assert.Equal((int)ExitCode.NotFound, newest.ExitCode);
+        Assert.Contains("--at", newest.Error, StringComparison.Ordinal);
+        await cluster.DoAsync($"restore {_backups} --prefix a/1 --at {until}");
+        Assert.Equal("<a/1>\n", await cluster.DoAsync("get a/1"));
+
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => backup);
+
+        Task WaitForBackupAsync()
+        {
+            var now = DateTimeOffset.UtcNow;
+            return Patiently.UntilAsync(
+                async () => await store.ListRecoveryWindowsAsync() is [.., var last] && last.Until > now,
+                "the backup has all writes");
+        }
     }
 
     [Fact]

@@ -16,7 +16,8 @@ internal sealed class SalvageRun : IDisposable
     public SalvageRun(KvStoreServerOptions node, FasterOptions? stores = null, string? target = null)
     {
         Target = target ?? Path.Combine(_home, "out");
-        string[] key = node.EncryptionKeyFile == "" ? [] : ["--EncryptionKeyFile", node.EncryptionKeyFile];
+        string[] key = node.EncryptionKeyFile == ""
+            ? [] : ["--EncryptionKeyFile", node.EncryptionKeyFile, "--allow-plaintext"];
 
         using var text = new StringWriter();
         ExitCode = new SalvageCommand(text, text) { Stores = stores ?? new FasterOptions() }

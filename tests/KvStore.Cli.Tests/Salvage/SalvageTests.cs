@@ -75,6 +75,30 @@ public sealed class SalvageTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_key_whose_deadline_has_passed_since_the_node_stopped_is_not_restored()
+    {
+        await using var old = await _old.ConnectAsync();
+        foreach (var hours in (int[])[1, 5])
+        {
+            var ttl = TimeSpan.FromHours(hours);
+            var lease = await old.Leases.GrantUnattendedAsync(ttl);
+            await old.PutAsync($"leased/{hours}", "", new KvWriteOptions { Lease = lease });
+            await old.PutAsync($"token/{hours}", "", new KvWriteOptions { TimeToLive = ttl });
+        }
+
+        await _old.StopAsync();
+        foreach (var file in Directory.GetFiles($"{Data}/wal"))
+            File.SetLastWriteTimeUtc(file, DateTime.UtcNow.AddHours(-2));
+
+        using var run = new SalvageRun(_old.Options);
+        await using var restored = await RestoreAsync(run, SalvageCommand.Complete, keys: 2);
+
+        var entries = await restored.ScanAsync(KvRange.All).ToListAsync();
+        Assert.Equal(["leased/5", "token/5"], entries.Select(entry => entry.KeyText));
+        Assert.InRange(entries[1].TimeToLive!.Value.TotalHours, 2.5, 3);
+    }
+
+    [Fact]
     public async Task The_backup_has_the_users()
     {
         using var authority = new TestAuthority();
@@ -253,7 +277,8 @@ public sealed class SalvageTests : IAsyncLifetime
         await _old.StopAsync();
         var (disk, target) = (FileSystems.ForThisPlatform(), $"{Data}-out");
         Directory.CreateDirectory($"{target}/{SalvageReport.FileName}");
-        var salvage = new DirectorySalvage(new UnchangedFileSystem(disk), Data, disk, target, new FasterOptions());
+        var salvage = new DirectorySalvage(
+            new UnchangedFileSystem(disk), Data, new SalvageOutput(disk, target), new FasterOptions());
 
         Assert.Contains(SalvageReport.FileName, Assert.ThrowsAny<IOException>(() => salvage.Run()).Message);
 

@@ -37,7 +37,7 @@ public sealed class BackupFaultTests
         // Kill kvctl after each step of the restore in turn: raising the counters, writing the restore marker, taking
         // the lock and loading the keys. The loop omits the step that completes the restore, and the lock's release.
         var last = scene.Life.Steps - before;
-        Assert.InRange(last, 5, whole.Count + 3);
+        Assert.InRange(last, 5, 2 * whole.Count + 5);
         for (var step = 1; step < last - 1; step++)
         {
             using var target = scene.NewCluster();

@@ -174,7 +174,7 @@ public sealed class BackupLossTests
     }
 
     [Scenario]
-    public void Backups_of_another_cluster_replace_none_and_make_a_restore_warn()
+    public void Backups_of_another_cluster_replace_none()
     {
         using var scene = new BackupScene(1);
         Done(scene.CreateAsync(scene.Cluster));
@@ -184,8 +184,6 @@ public sealed class BackupLossTests
         Done(scene.CreateAsync(other));
         Assert.Contains("belongs to another cluster", Assert.Single(scene.Told), StringComparison.Ordinal);
         Assert.Empty(scene.Prune(new KvPruneOptions(), scene.GetUtcNow()));
-        scene.Source(null);
-        Assert.Contains("backups of other clusters", scene.Told[^1], StringComparison.Ordinal);
     }
 
     [Scenario]

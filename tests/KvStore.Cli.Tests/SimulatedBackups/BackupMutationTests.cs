@@ -147,7 +147,7 @@ public sealed class BackupMutationTests : IDisposable
         _scene.Storage.Files[name] = content;
         var catalog = Done(BackupCatalog.ReadAsync(_scene.Storage, default));
         Done(BackupListing.CreateAsync(catalog, _scene.Notices, default));
-        Done(BackupListing.ListWindowsAsync(_scene.Storage, catalog, _scene.Notices, default));
+        Done(BackupListing.ListWindowsAsync(_scene.Storage, catalog, _scene.UserKey, _scene.Notices, default));
         _scene.Prune(new KvPruneOptions { DryRun = true }, _scene.GetUtcNow());
         var source = _scene.Source(null);
         _ = (source.Describe(), source.ToResult(0));

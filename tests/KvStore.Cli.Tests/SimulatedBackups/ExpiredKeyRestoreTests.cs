@@ -54,7 +54,7 @@ public sealed class ExpiredKeyRestoreTests : IDisposable
     }
 
     [Scenario]
-    public void By_default_expired_keys_return_with_the_ttl_that_they_had_at_the_recovery_point()
+    public void On_request_expired_keys_return_with_the_ttl_that_they_had_at_the_recovery_point()
     {
         Save(isPointInTime: false);
         _scene.Pass(30);
@@ -88,16 +88,18 @@ public sealed class ExpiredKeyRestoreTests : IDisposable
     }
 
     [Scenario]
-    public void A_restore_that_may_have_written_expired_keys_cannot_resume_without_them()
+    public void A_restore_that_may_have_written_expired_keys_resumes_in_that_way_and_warns()
     {
         Save(isPointInTime: false);
         using var target = _scene.NewCluster();
         target.BeforeLoading = () => throw new IOException("killed");
         Assert.Throws<IOException>(() => Restore(target, Prefix, at: null));
+        target.BeforeLoading = null;
+        _scene.Pass(30);
 
-        var refusal = Assert.Throws<KvBackupException>(() => Restore(target, Skipping(isWhole: false), at: null));
+        Assert.Equal(10, Restore(target, Skipping(isWhole: false), at: null).Keys);
 
-        Assert.Contains("started without SkipExpired", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("revives expired keys", Assert.Single(_scene.Told), StringComparison.Ordinal);
     }
 
     [Scenario]

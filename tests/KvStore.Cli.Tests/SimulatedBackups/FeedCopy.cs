@@ -40,8 +40,12 @@ internal sealed class FeedCopy(BackupScene scene, string keyspace = "default", s
     private async Task CatchUpAsync()
     {
         var (backup, pending) = (new FollowedBackup(scene.Storage, scene.UserKey), new List<KvChangeFeedEvent>());
+        var expectsReset = Options is { ResumeFrom: null, From: null };
         await foreach (var batch in new ChangeFeedReader(backup, Options, scene, scene.Notices).ReadAsync(default))
         {
+            Assert.Equal(expectsReset, batch.Reset);
+            expectsReset = false;
+
             pending.AddRange(batch.Events);
             if (batch.Checkpoint is not { } checkpoint) continue;
 

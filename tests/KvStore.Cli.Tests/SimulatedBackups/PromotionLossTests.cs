@@ -147,10 +147,11 @@ public sealed class PromotionLossTests : IDisposable
             () => Done(_scene.Switchover.RunAsync(_scene.Primary, _scene.Backup, StandbyScene.Wait, default)));
         Source.Pass(11);
         _scene.Follow(0);
-        Source.Source(null);
-        Assert.Equal(2, Source.Told.Count(warning => warning.StartsWith(Replaced, StringComparison.Ordinal)));
+        Assert.Contains(Replaced, Assert.Throws<KvBackupException>(() => Source.Source(null)).Message,
+            StringComparison.Ordinal);
+        Assert.Single(Source.Told, warning => warning.StartsWith(Replaced, StringComparison.Ordinal));
         _scene.Promote(backup: null);
-        Assert.Contains("another standby", Source.Told[2], StringComparison.Ordinal);
+        Assert.Contains("another standby", Source.Told[1], StringComparison.Ordinal);
         Assert.StartsWith(Replaced, Assert.Throws<KvBackupException>(() => _scene.Promote(_scene.Backup)).Message,
             StringComparison.Ordinal);
     }

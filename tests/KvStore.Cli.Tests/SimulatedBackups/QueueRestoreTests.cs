@@ -67,7 +67,9 @@ public sealed class QueueRestoreTests : IDisposable
     {
         _cluster.ClusterVersion = isOldCluster ? 8 : null;
         EnqueueBeforeFirstWrite("new");
-        foreach (var steps in (int[])[3, 14, 18])
+
+        // With recorded progress, the third run has only a few jobs left.
+        foreach (var steps in (int[])[3, 14, isOldCluster ? 18 : 5])
         {
             _scene.Life.FailAfter(steps, new IOException("killed"));
             Assert.Throws<IOException>(Restore);

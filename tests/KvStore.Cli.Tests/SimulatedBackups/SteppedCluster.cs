@@ -130,6 +130,9 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     public Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken token) =>
         Read(() => _real.CountAsync(keyspace, prefix, token));
 
+    public IAsyncEnumerable<KvEntry> ScanAsync(string keyspace, KvBytes prefix, CancellationToken token) =>
+        ReadAll(() => _real.ScanAsync(keyspace, prefix, token));
+
     public Task<string?> GetAsync(string keyspace, KvBytes key, CancellationToken token) =>
         Read(() => _real.GetAsync(keyspace, key, token));
 
@@ -159,10 +162,10 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
         CancellationToken token) => Step(() => _real.ReplaceAsync(keyspace, key, expected, value, options, token));
 
     public Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
-        KvFence? fence, CancellationToken token)
+        KvLoadEntry? progress, KvFence? fence, CancellationToken token)
     {
         BeforeLoading?.Invoke();
-        return Observe(Step(() => _real.TryCreateAllAsync(keyspace, entries, lease, fence, token)));
+        return Observe(Step(() => _real.TryCreateAllAsync(keyspace, entries, lease, progress, fence, token)));
     }
 
     public Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
@@ -190,6 +193,9 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
 
     public Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken token) =>
         Step(() => _real.DeleteAsync(keyspace, key, fence, token));
+
+    public Task DeletePrefixAsync(string keyspace, KvBytes prefix, KvFence? fence, CancellationToken token) =>
+        Step(() => _real.DeletePrefixAsync(keyspace, prefix, fence, token));
 
     public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold, CancellationToken token) =>
         Step(() => _real.History.BeginAsync(range, hold, token));

@@ -185,7 +185,7 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         {
             _time.AdvanceTo(TimeSpan.FromSeconds(second));
             await backup.RecordAsync(backup.Manifest.Ranges[0] with { Revision = (ulong)second }, null, default);
-            Assert.Equal(saved, (await backup.Folder.ReadProgressAsync(default)).Ranges[0].Revision);
+            Assert.Equal(saved, (await backup.Folder.ReadProgressAsync(null, default)).Ranges[0].Revision);
         }
     }
 

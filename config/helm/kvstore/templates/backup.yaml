@@ -2,6 +2,9 @@
 {{- $standby := .Values.standby }}
 {{- if or .Values.backup.enabled $standby.enabled }}
 {{- $backup := .Values.backup }}
+{{- if and (.Values.encryption | default dict).keySecret (not (or $standby.enabled $backup.keySecret $backup.allowPlaintext)) }}
+{{- fail "The nodes encrypt their data, so the backups need a key too. Set backup.keySecret, or ask for plain text with backup.allowPlaintext=true. See the upgrade steps of 0.10.0." }}
+{{- end }}
 {{- $release := include "kvstore.name" . }}
 {{- $name := print $release "-backup" }}
 {{- $labels := include "kvstore.labels" (list . "backup") }}
@@ -43,6 +46,7 @@ spec:
             {{- else }}
             [kvctl, backup, run, {{ quote $backup.location }}, --every, {{ $backup.every }},
             --full-every, {{ $backup.fullEvery }}, --keep-for, {{ $backup.keepFor }}
+            {{- if $backup.allowPlaintext }}, --allow-plaintext{{ end }}
             {{- end }}
             {{- if $backup.keySecret }}, --key-file, /backup-key/key{{ end }}]
           {{- with $backup.environmentSecret }}

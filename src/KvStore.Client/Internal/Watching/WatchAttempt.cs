@@ -164,7 +164,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
             _bytes += EventOverheadBytes + happened.CalculateSize();
             _events.Add(
                 new KvWatchEvent(happened.Deleted ? KvWatchEventKind.Delete : KvWatchEventKind.Put, Entry(happened.Kv),
-                    happened.Previous is { } previous ? Entry(previous) : null) { Cause = CauseOf(happened) });
+                    happened.Previous is { } previous ? Entry(previous) : null) { Cause = CauseOf(happened.Cause) });
         }
         if (update.Events.More || update.Header.Revision <= _delivered) return;
         var (events, bytes) = (_events.ToArray(), _bytes);
@@ -174,7 +174,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
         if (!part.Happened(update.Header, events, bytes)) End(WatchOutcome.Interrupted);
     }
 
-    private static KvDeletionCause CauseOf(WatchEvent happened) => happened.Cause switch
+    internal static KvDeletionCause CauseOf(DeletionCause cause) => cause switch
     {
         DeletionCause.Expired => KvDeletionCause.Expired,
         DeletionCause.LeaseEnded => KvDeletionCause.LeaseEnded,

@@ -1,7 +1,12 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 
+// The server compiles this file too, because a salvage writes a backup.
+#if KVSTORE_SERVER
+namespace KvStore.Server.Salvage;
+#else
 namespace KvStore.Backup.Encryption;
+#endif
 
 /// <summary>
 /// The random data key of one backup or log. The manifest stores it wrapped (encrypted) with the user's key.

@@ -1,7 +1,12 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 
+// The server compiles this file too, because a salvage writes a backup.
+#if KVSTORE_SERVER
+namespace KvStore.Server.Salvage;
+#else
 namespace KvStore.Backup.Encryption;
+#endif
 
 /// <summary>
 /// Encrypts backup files with AES-256-GCM. An encrypted file is a random salt followed by chunks, each with its own
