@@ -43,10 +43,13 @@ internal static class RangeTables
             each.Command,
         }));
 
+    private static string Remedy(KvRangeAdvice advice) =>
+        string.IsNullOrEmpty(advice.Command) ? "list the ranges as a user who may read it" : $"run {advice.Command}";
+
     private static string Sentence(KvRangeAdvice advice) => advice.Kind switch
     {
-        KvRangeAdviceKind.LargePrefix => $"one prefix holds {advice.Bytes >> 20} MiB: run {advice.Command}",
-        KvRangeAdviceKind.BusyPrefix => $"one prefix gets most requests: run {advice.Command}",
+        KvRangeAdviceKind.LargePrefix => $"one prefix holds {advice.Bytes >> 20} MiB: {Remedy(advice)}",
+        KvRangeAdviceKind.BusyPrefix => $"one prefix gets most requests: {Remedy(advice)}",
         KvRangeAdviceKind.HotKey => "one key gets most requests, so no cut can help",
         KvRangeAdviceKind.SequentialKeys => "the requests go to ascending or descending keys, so no cut can help",
         _ => "upgrade kvctl to see this advice",

@@ -39,6 +39,10 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest access,
         CancellationToken cancellationToken)
     {
+        // The first user of the cluster cannot be removed again, so a root whose role was just revoked must not add it.
+        if (access.Scope == Scope.Users && Mode == SecurityMode.EtcdRoot)
+            await RefreshAsync(cancellationToken).ConfigureAwait(false);
+
         var refusal = Check(caller, access);
         if (refusal is not null)
         {
@@ -64,6 +68,13 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
 
     /// <inheritdoc cref="Authorizer.MayInspect"/>
     public bool MayInspect(Caller caller, string keyspace) => Authorizer.MayInspect(users.Last, caller, keyspace);
+
+    /// <summary>Returns the keys that a caller may learn of, according to the last known user table.</summary>
+    public KeyView ViewOf(Caller caller) => KeyView.Of(users.Last, caller, map());
+
+    /// <inheritdoc cref="KeyView.Disclose"/>
+    public NodeError Disclose(Caller caller, NodeError error) =>
+        error.Code == NodeErrorCode.EpochNotMatch ? ViewOf(caller).Disclose(error) : error;
 
     /// <summary>
     /// Returns the reason for denying the request based on this node's user table, or null if it is allowed. The check

@@ -31,7 +31,7 @@ internal sealed class AccessRequest(string method, Scope scope)
     public bool IsRateLimited => Scope == Scope.Keys || IsAdmittedByKeys;
 
     /// <summary>
-    /// Whether the call returns only revisions or TTLs, which backups need. In a cluster without users, a caller of the
+    /// Whether the call returns only revisions or TTLs, which backups need. In a cluster without TLS, a caller of the
     /// native API may make such a call even on an etcd keyspace that has authentication enabled.
     /// </summary>
     public bool IsNeededByBackups { get; init; }

@@ -42,8 +42,12 @@ internal static class Authorizer
         if (state.IsStale && caller.Kind != CallerKind.Node
             && access.OnMetaGroupLoss != MetaGroupLossPolicy.UseLastKnownUsers)
             return StaleRefusal(state, caller, access);
-        return PermissionRefusal(state.Users, caller, access)
-            ?? (state.Mode == SecurityMode.Certificates ? CertificateRefusal(state, caller, access) : null);
+        return state.Mode switch
+        {
+            SecurityMode.Certificates => CertificateRefusal(state, caller, access),
+            SecurityMode.EtcdRoot => RootRefusal(state, caller, access),
+            _ => PermissionRefusal(state.Users, caller, access),
+        };
     }
 
     /// <summary>
@@ -84,9 +88,12 @@ internal static class Authorizer
 
     /// <summary>Returns the intervals that the caller's roles permit it to write, in order.</summary>
     public static IReadOnlyList<KeyBounds> Writable(UserTable users, Caller caller, string keyspace) =>
-        (EtcdAuthorizer.UserOf(users, caller) is { } user
-            ? users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user) : PermissionsOf(users, caller))?.Writable(keyspace)
-        ?? [];
+        PermissionsOfAnyUser(users, caller)?.Writable(keyspace) ?? [];
+
+    /// <summary>Like <see cref="PermissionsOf"/>, but also for the users of etcd keyspaces.</summary>
+    public static UserPermissions? PermissionsOfAnyUser(UserTable users, Caller caller) =>
+        EtcdAuthorizer.UserOf(users, caller) is { } user
+            ? users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user) : PermissionsOf(users, caller);
 
     /// <summary>Returns null unless the caller has proved to be a user of the cluster or of a trusted issuer.</summary>
     public static UserPermissions? PermissionsOf(UserTable users, Caller caller) => caller.Kind switch
@@ -136,6 +143,22 @@ internal static class Authorizer
         // Accept an anonymous call if it was forwarded. While a cluster migrates to TLS, other nodes still admit
         // plain-text callers and forward their calls.
         return caller is { IsForwarded: true, Kind: CallerKind.Anonymous } ? null : NoCertificate;
+    }
+
+    private static NodeError? RootRefusal(in SecurityState state, Caller caller, AccessRequest access)
+    {
+        if (access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (EtcdAuthorizer.IsRoot(state.Users, caller)) return null;
+
+        return caller.Kind switch
+        {
+            CallerKind.EtcdUser => EtcdAuthorizer.UserRefusal(state.Users, caller, access),
+            CallerKind.Certificate => EtcdAuthorizer.RootRequired,
+            // The cluster may have users by now, who need no certificate.
+            _ when state.IsStale => MetaGroupLost,
+            CallerKind.Anonymous => NoCertificate,
+            _ => InvalidToken,
+        };
     }
 
     /// <summary>

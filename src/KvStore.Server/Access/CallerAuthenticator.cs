@@ -66,9 +66,13 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
             if (await etcdTokens.ReadForwardedAsync(request, caller).ConfigureAwait(false) is { } user) return user;
             if (caller.IsForwarded) return caller;
         }
-        if (token is null || !request.HasTls
-            || await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false) != SecurityMode.Users)
-            return caller;
+        if (token is null || !request.HasTls) return caller;
+
+        var mode = await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false);
+        if (mode == SecurityMode.EtcdRoot && caller.Kind == CallerKind.Certificate && !TokenVerifier.HasJwtForm(token))
+            return await ByTokenAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
+        if (mode != SecurityMode.Users) return caller;
+
         if (ConsoleSession.Unseal(token, gate.LastUsers) is not var (session, inner))
             return await ByTokenAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
         var signedIn = await ByTokenAsync(inner, caller.Address, request.Aborted).ConfigureAwait(false);

@@ -8,6 +8,37 @@ namespace KvStore.Server.Access;
 /// <summary>Applies the users and roles that belong to single etcd keyspaces (docs/internals/etcd.md).</summary>
 internal static class EtcdAuthorizer
 {
+    public static readonly NodeError RootRequired = new(NodeErrorCode.PermissionDenied,
+        "etcd authentication is enabled, so this call needs a user with the role root in every etcd keyspace that has "
+        + "it enabled, or a node's certificate. Use such a certificate (kvctl cert create client root), also to admit "
+        + "other clients with kvctl user init; see the upgrade steps of 0.10.0");
+
+    /// <summary>
+    /// Whether the caller administers a cluster whose only users are those of etcd keyspaces. An administrator can read
+    /// every keyspace, so the root of one keyspace is not enough if others are protected too.
+    /// </summary>
+    public static bool IsRoot(UserTable users, Caller caller)
+    {
+        if (!users.IsEmpty || !users.HasEtcdAuth) return false;
+        if (caller.Kind is not (CallerKind.Certificate or CallerKind.Token)) return false;
+
+        foreach (var auth in users.State.EtcdAuth.Where(auth => auth.Enabled))
+        {
+            var user = users.EtcdAuthOf(auth.Keyspace)!.FindUser(caller.Name);
+            if (user is null || !user.Roles.Contains(EtcdAuthTable.Root)) return false;
+            if (caller.Kind == CallerKind.Token && user.Stamp != caller.Stamp) return false;
+        }
+        return true;
+    }
+
+    /// <summary>
+    /// Returns the users of the only protected keyspace, or null if there are several or none. A password belongs to
+    /// one keyspace, so only then can it prove <see cref="IsRoot"/>.
+    /// </summary>
+    public static EtcdAuthTable? OnlyProtected(UserTable users) =>
+        users.State.EtcdAuth.Where(auth => auth.Enabled).ToList() is [var only]
+            ? users.EtcdAuthOf(only.Keyspace) : null;
+
     /// <summary>Returns the caller's record, or null unless it is a valid user of a protected keyspace.</summary>
     public static EtcdUserRecord? UserOf(UserTable users, Caller caller) =>
         caller.Kind == CallerKind.EtcdUser && users.EtcdAuthOf(caller.Keyspace) is { Record.Enabled: true } auth
@@ -23,11 +54,11 @@ internal static class EtcdAuthorizer
     }
 
     /// <summary>
-    /// Authorizes a request in a cluster without users, where only protected etcd keyspaces are restricted.
+    /// Applies the restrictions of the protected etcd keyspaces in a cluster without users.
     /// </summary>
     public static NodeError? RefusalWithoutClusterUsers(UserTable users, Caller caller, AccessRequest access)
     {
-        if (!users.HasEtcdAuth) return null;
+        if (!users.HasEtcdAuth || IsRoot(users, caller)) return null;
         if (caller.Kind == CallerKind.EtcdUser && users.Protects(caller.Keyspace))
             return UserRefusal(users, caller, access);
         if (FindKeyspace(caller, access, users, static (table, name) => table.Protects(name)) is not { } keyspace)

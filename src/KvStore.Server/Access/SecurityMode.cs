@@ -7,11 +7,16 @@ internal enum SecurityMode
     Open,
     /// <summary>
     /// The cluster has no users, and the node accepts plain text. Only an etcd keyspace with authentication enabled is
-    /// restricted, to its own users.
+    /// restricted, to its own users. Administration stays open, because nodes cannot prove their identity either.
     /// </summary>
     EtcdUsers,
-    /// <summary>Like <see cref="EtcdUsers"/>, but the node requires TLS, so callers need a certificate.</summary>
+    /// <summary>No API has users, and the node requires TLS, so every caller with a certificate is allowed.</summary>
     Certificates,
+    /// <summary>
+    /// The node requires TLS, and only etcd keyspaces have users. These can do what their roles permit. Everything else
+    /// is reserved for nodes and for <see cref="EtcdAuthorizer.IsRoot"/>.
+    /// </summary>
+    EtcdRoot,
     /// <summary>The cluster has users, and each caller can do only what its roles permit.</summary>
     Users,
 }

@@ -8,7 +8,7 @@ namespace KvStore.Server.Access;
 internal readonly struct SecurityState(KvStoreServerOptions options, UserTable users)
 {
     public SecurityMode Mode { get; } = !users.IsEmpty ? SecurityMode.Users
-        : options.Tls == TlsMode.Required ? SecurityMode.Certificates
+        : options.Tls == TlsMode.Required ? (users.HasEtcdAuth ? SecurityMode.EtcdRoot : SecurityMode.Certificates)
         : users.HasEtcdAuth || IsNeverOpen(options) ? SecurityMode.EtcdUsers : SecurityMode.Open;
 
     public UserTable Users => users;

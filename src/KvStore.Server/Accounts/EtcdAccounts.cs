@@ -28,6 +28,20 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             && await ImportAsync(saved, context).ConfigureAwait(false);
     }
 
+    /// <summary>Refuses an import after which its caller could not finish loading the keyspace.</summary>
+    /// <exception cref="NodeException">The caller would no longer administer the cluster.</exception>
+    public async Task RequireAccessAfterAsync(EtcdAuthRecord imported, RequestContext context)
+    {
+        var caller = context.Caller;
+        var mode = await gate.ConfirmModeAsync(context.CancellationToken).ConfigureAwait(false);
+        var closesCluster = imported.Enabled && mode is SecurityMode.Certificates or SecurityMode.EtcdRoot;
+        var becomesRoot = caller.Kind == CallerKind.Certificate
+            && imported.Users.Any(user => user.Name == caller.Name && user.Roles.Contains(EtcdAuthTable.Root));
+        if (closesCluster && !becomesRoot && caller.Kind != CallerKind.Node)
+            throw UserRules.Impossible($"the etcd users would lock out the caller {caller.Name}; run kvctl user init "
+                + "first, or use the certificate of their root; see the upgrade steps of 0.10.0");
+    }
+
     public Task<bool> ImportAsync(EtcdAuthRecord saved, RequestContext context) =>
         ChangeAsync(saved.Keyspace, context, auth =>
         {

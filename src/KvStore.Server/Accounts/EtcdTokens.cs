@@ -56,8 +56,8 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller caller, IncomingRequest request)
     {
         // Ignore the token of a caller without a certificate if the node requires client certificates.
-        if (caller is { Kind: CallerKind.Anonymous, IsForwarded: false } && gate.Mode == SecurityMode.Certificates
-            && await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false) == SecurityMode.Certificates)
+        if (caller is { Kind: CallerKind.Anonymous, IsForwarded: false } && options.Tls == TlsMode.Required
+            && await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false) != SecurityMode.Users)
             return caller;
         if (Read() is { } user) return user;
         // Refresh the user table and try again, because authentication may have been enabled a moment ago through

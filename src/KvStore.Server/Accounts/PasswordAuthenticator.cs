@@ -22,6 +22,9 @@ internal sealed class PasswordAuthenticator(AccessGate gate, UserTableCache user
     public async Task<Caller> CheckAsync(IncomingRequest request, Caller caller, string name, string password)
     {
         if (!request.HasTls) throw new NodeException(PlainText);
+        if (await gate.ConfirmModeAsync(request.Aborted).ConfigureAwait(false) == SecurityMode.EtcdRoot)
+            return await CheckEtcdRootAsync(request, caller, name, password).ConfigureAwait(false);
+
         var user = users.Last.FindUser(name);
         var matches = await MatchesAsync().ConfigureAwait(false);
         if (!matches)
@@ -39,5 +42,20 @@ internal sealed class PasswordAuthenticator(AccessGate gate, UserTableCache user
         return gate.Conclude(caller, access, refusal) is { } error ? throw new NodeException(error) : caller;
 
         Task<bool> MatchesAsync() => passwords.MatchesAsync(password, user?.Password, request.Aborted);
+    }
+
+    private async Task<Caller> CheckEtcdRootAsync(IncomingRequest request, Caller caller, string name, string password)
+    {
+        var table = users.Last;
+        var auth = caller.Kind == CallerKind.Anonymous ? null : EtcdAuthorizer.OnlyProtected(table);
+        var user = auth?.FindUser(name);
+        var matches = user is { NoPassword: false }
+            && await passwords.MatchesBcryptAsync(password, user.PasswordHash, request.Aborted).ConfigureAwait(false);
+        if (matches) caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = user!.Stamp };
+
+        var refusal = auth is not null && !matches ? WrongPassword
+            : matches && EtcdAuthorizer.IsRoot(table, caller) ? null : EtcdAuthorizer.RootRequired;
+        var access = new AccessRequest(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
+        return gate.Conclude(caller, access, refusal) is { } error ? throw new NodeException(error) : caller;
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using KvStore.Server.Access;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 
@@ -21,7 +22,7 @@ internal sealed class Tokens(TimeProvider time)
     /// <summary>Returns a value that changes each time the password is set.</summary>
     public static ulong StampOf(PasswordRecord password) => BinaryPrimitives.ReadUInt64LittleEndian(password.Salt.Span);
 
-    public string Make(string name, ulong stamp, UserTable users) => Make(name, stamp, users.State.TokenKey.Span);
+    public string Make(string name, ulong stamp, UserTable users) => Make(name, stamp, KeyOf(users));
 
     public string Make(string name, ulong stamp, ReadOnlySpan<byte> key)
     {
@@ -34,7 +35,7 @@ internal sealed class Tokens(TimeProvider time)
 
     /// <summary>Returns null if the token has expired or was not issued by this cluster.</summary>
     public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, UserTable users) =>
-        Read(text, users.State.TokenKey.Span);
+        Read(text, KeyOf(users));
 
     /// <summary>Returns null if the key is empty, or if the token has expired or was not signed with the key.</summary>
     public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, ReadOnlySpan<byte> key,
@@ -55,4 +56,9 @@ internal sealed class Tokens(TimeProvider time)
         return (Encoding.UTF8.GetString(token[NameAt..length]),
             BinaryPrimitives.ReadUInt64LittleEndian(token[StampAt..]));
     }
+
+    /// <summary>Until the cluster has users and a key of its own, only the root of an etcd keyspace signs in.</summary>
+    private static ReadOnlySpan<byte> KeyOf(UserTable users) =>
+        users.IsEmpty && EtcdAuthorizer.OnlyProtected(users) is { } auth
+            ? auth.Record.TokenKey.Span : users.State.TokenKey.Span;
 }

@@ -41,7 +41,8 @@ public sealed record KvStoreServerOptions
 
     /// <summary>Whether the users of etcd keyspaces may send passwords and tokens without TLS.</summary>
     [Setting("Allows the users of etcd keyspaces to send passwords and tokens in plain text, as etcd does. Set it on "
-        + "all nodes or on none. The node then refuses calls to etcd keyspaces while it cannot reach the meta group.")]
+        + "all nodes or on none. The node then refuses calls to etcd keyspaces while it cannot reach the meta group. "
+        + "Without TLS, every client remains an administrator of the cluster, and can back up those keyspaces.")]
     public bool EtcdPasswordsWithoutTls { get; init; }
 
     /// <summary>The bcrypt cost of new passwords of the users of etcd keyspaces.</summary>

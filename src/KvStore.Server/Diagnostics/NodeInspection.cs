@@ -25,7 +25,7 @@ internal sealed class NodeInspection(NodeId self, EventJournal journal, Redacted
     };
 
     private static KeyValuePair<string, object?> WithoutKey(KeyValuePair<string, object?> label) =>
-        Redaction.NamesKeys(label.Key) ? new(label.Key, Redaction.Mask) : label;
+        label.Value is KeyLabel || Redaction.NamesKeys(label.Key) ? new(label.Key, Redaction.Mask) : label;
 
     private static LogLine ToLine(JournalRecord line) =>
         new() { UnixTimeUs = UnixMicroseconds.Of(line.Time), Text = line.Message };

@@ -30,7 +30,10 @@ internal sealed class RangeResolver(KvNode node)
         {
             var routed = Find(map, route.RangeId, route.Epoch, key);
             if (routed.Contains(key)) return routed;
-            throw new NodeException(Stale(map, routed, route.RangeId, route.Epoch, key));
+
+            // A user's map may have placeholders as bounds, which the descriptor of one range cannot correct.
+            var misrouted = Stale(map, routed, route.RangeId, route.Epoch, key);
+            throw new NodeException(node.Users.Last.IsEmpty ? misrouted : misrouted with { Range = null });
         }
 
         var name = OrDefault(keyspace);

@@ -23,6 +23,9 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
         else access.Subject = AuditSubjects.Of(request);
         if (request is SetPasswordRequest password) access.Scope = ScopeOf(password, caller);
         if (request is TopRequest top) access.KeysInPlaceOfScope = KeysOf(top);
+        // The pages and their tokens name keys of any keyspace.
+        if (request is ListLostKeysRequest or AcceptLossRequest)
+            new KeyAccessBuilder(access, UserTable.AllKeyspaces).Prefix("scan", KeyPermissions.Read, ByteString.Empty);
     }
 
     /// <summary>Whether the request's keys follow from the definition of an index, which may be new.</summary>

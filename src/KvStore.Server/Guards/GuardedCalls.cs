@@ -9,7 +9,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Guards;
 
 /// <summary>
-/// Authorizes, throttles and audits every call, and cancels long-running calls whose permission is revoked.
+/// Authorizes, throttles and audits every call, and cancels long-running calls whose permission is revoked. It also
+/// removes the keys that the caller may not read from errors and from descriptions of the cluster.
 /// </summary>
 internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers, AccessRequestBuilder requestBuilder,
     RunningCalls running) : PipelineStage(StageScope.Call)
@@ -52,7 +53,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
             && gate.Check(caller, access) is { Code: not NodeErrorCode.Unavailable })
             await requestBuilder.RefillAsync(access, request!, context).ConfigureAwait(false);
         var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
-        if ((refusal ?? invalid) is { } error) throw new NodeException(error);
+        if ((refusal ?? invalid) is { } error) throw new NodeException(gate.Disclose(caller, error));
         if (access.Scope == Scope.Keys && !method.Access.IsNeverThrottled) context.Request.HasPassedRateLimit = true;
         return access;
     }
@@ -68,10 +69,21 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         CallHandler<TRequest, TResponse> next)
     {
         var access = await AdmitAsync(method, call.Request, call.Context).ConfigureAwait(false);
-        var answer = await next(call).ConfigureAwait(false);
-        if (access.IsRateLimited)
-            gate.RateLimiter?.ChargeResponse(access.Charged(call.Context.Caller), ((IMessage)answer!).CalculateSize());
-        return answer;
+        var caller = call.Context.Caller;
+        try
+        {
+            new RoutingKeyGuard(gate, caller).Apply(call.Request);
+            var answer = await next(call).ConfigureAwait(false);
+            new ResponseRedaction(gate, caller).Apply(answer!);
+
+            if (access.IsRateLimited)
+                gate.RateLimiter?.ChargeResponse(access.Charged(caller), ((IMessage)answer!).CalculateSize());
+            return answer;
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch)
+        {
+            throw new NodeException(gate.Disclose(caller, e.Error));
+        }
     }
 
     private async Task<TResponse?> RunAsync<TRequest, TResponse>(ApiMethod method, ApiCall<TRequest, TResponse> call,
@@ -93,6 +105,10 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
             gate.Conclude(caller, access, refusal);
             // Report the outcome as unknown, because the call may have taken effect before the permission was revoked.
             throw new NodeException(refusal with { OutcomeUnknown = true });
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch)
+        {
+            throw new NodeException(gate.Disclose(caller, e.Error));
         }
     }
 }

@@ -43,6 +43,9 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     {
         var (start, end) = ScanPosition.Of(scan).RestOf(scan);
         Add("scan", KeyPermissions.Read, start, end);
+        // Even if it leaves nothing to read, the position of a descending scan selects the range that answers.
+        if (scan is { Descending: true, Resume.IsEmpty: false } && new KeyBounds(start, end).IsEmpty)
+            Add("scan", KeyPermissions.Read, end, end);
         if (scan is { TotalCount: true, Resume.IsEmpty: false }) Add("scan", KeyPermissions.Read, scan.Start, scan.End);
     }
 

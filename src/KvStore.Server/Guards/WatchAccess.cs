@@ -22,6 +22,13 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
             ? throw new NodeException(refusal) : access;
     }
 
+    /// <inheritdoc cref="RoutingKeyGuard.RequireWithin"/>
+    public void RequireWithinRoute(WatchQuery query) =>
+        new RoutingKeyGuard(gate, caller).RequireWithin(query.Route.Range.Value, query.Keys);
+
+    /// <inheritdoc cref="KeyView.Disclose"/>
+    public NodeError Disclose(NodeError error) => gate.Disclose(caller, error);
+
     /// <inheritdoc cref="RunningCalls.Register"/>
     public IDisposable Register(Action check, Action<NodeError> fail) => running.Register(caller, check, fail);
 

@@ -17,7 +17,7 @@ internal static class HttpEndpoints
     public static RequestDelegate Create(KvNode node, NodeMetrics metrics, WrongPortResponse advice,
         MetricsAccess access, TrafficProbe traffic, ConsoleEndpoints? console)
     {
-        var scrape = access.Guard(context => PrometheusText.WriteAsync(context.Response, metrics.Reader.Read()));
+        var scrape = access.Guard(http => PrometheusText.WriteAsync(http.Response, access.Read(metrics.Reader, http)));
         return context => context.Request.Path.Value?.TrimEnd('/').ToLowerInvariant() switch
         {
             "/healthz" => Answer(context, node.Failure?.Message),

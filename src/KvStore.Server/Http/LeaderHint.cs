@@ -2,7 +2,6 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Placement;
-using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Http;
@@ -28,7 +27,7 @@ internal static class LeaderHint
         var map = backend.Ranges.Map;
         if (map.FindKeyspace(keyspace) is not { } found || map.Resolve(found.Id, key) is not { } range
             || range.Group != group || !SpansGroups(map, range)
-            || ReadableAround(backend.Gate.LastUsers, context.Caller, keyspace, key) is not { } readable)
+            || ReadableAround(backend.Gate.ViewOf(context.Caller), keyspace, key) is not { } readable)
             return;
         var keys = Shorten(new KeyBounds(range.Start, range.End).Within(readable));
         var address = backend.Ranges.ClientAddressOf(leader);
@@ -50,10 +49,9 @@ internal static class LeaderHint
     /// Returns the interval around the key that the caller may read, or null. A range's bound is the beginning of a
     /// key, so the header must not contain one from outside this interval.
     /// </summary>
-    private static KeyBounds? ReadableAround(UserTable users, Caller caller, string keyspace, ReadOnlySpan<byte> key)
+    private static KeyBounds? ReadableAround(KeyView view, string keyspace, ReadOnlySpan<byte> key)
     {
-        if (users.IsEmpty || caller.Kind == CallerKind.Node) return default(KeyBounds);
-        foreach (var interval in Authorizer.PermissionsOf(users, caller)?.Readable(keyspace) ?? [])
+        foreach (var interval in view.Readable(keyspace))
             if (interval.Contains(key)) return interval;
         return null;
     }

@@ -3,6 +3,7 @@ using System.Text;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Accounts;
+using KvStore.Server.Metrics;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Http;
@@ -14,7 +15,8 @@ internal sealed class MetricsAccess(AccessGate gate, CallerAuthenticator callers
 
     public RequestDelegate Guard(RequestDelegate answer) => async http =>
     {
-        if (gate.LastUsers.IsEmpty || await RefusalAsync(http).ConfigureAwait(false) is not { } refusal)
+        var needsPermission = gate.Mode is SecurityMode.Users or SecurityMode.EtcdRoot;
+        if (!needsPermission || await RefusalAsync(http).ConfigureAwait(false) is not { } refusal)
         {
             await answer(http).ConfigureAwait(false);
             return;
@@ -30,6 +32,10 @@ internal sealed class MetricsAccess(AccessGate gate, CallerAuthenticator callers
         await http.Response.WriteAsync(refusal.Message + "\n").ConfigureAwait(false);
     };
 
+    /// <summary>Returns the metrics that the caller of a request may see, once it has been admitted.</summary>
+    public IReadOnlyList<MetricFamily> Read(MetricReader reader, HttpContext http) =>
+        new VisibleMetrics(reader, gate).Read(HttpExchange.Of(http).Caller ?? Caller.Unidentified);
+
     private async Task<NodeError?> RefusalAsync(HttpContext http)
     {
         var request = HttpExchange.Of(http);
@@ -43,6 +49,7 @@ internal sealed class MetricsAccess(AccessGate gate, CallerAuthenticator callers
         {
             return e.Error;
         }
+        request.Caller = caller;
         var access =
             new AccessRequest("/metrics", Scope.Metrics) { OnMetaGroupLoss = MetaGroupLossPolicy.UseLastKnownUsers };
         return await gate.DecideAsync(caller, access, http.RequestAborted).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Balancing;
 using KvStore.Node.Measures;
@@ -29,7 +30,9 @@ internal static class BalancingMetrics
         from advice in report.Advice[range.Id]
         where advice.Kind == RangeAdviceKind.LargePrefix
         let keyspace = report.Map.Find(range.Keyspace)!
-        select new Measurement<long>(advice.Bytes, new("keyspace", keyspace.Name),
-            new("prefix", AdviceMessages.TextOf(advice.Prefix.Span)),
-            new("command", AdviceMessages.SpreadCommand(advice.Prefix.Span, keyspace)));
+        let keys = ByteString.CopyFrom(advice.Prefix.Span)
+        let prefix = new KeyLabel(AdviceMessages.TextOf(keys.Span), keyspace.Name, keys)
+        let command = new KeyLabel(AdviceMessages.SpreadCommand(keys.Span, keyspace), keyspace.Name, keys)
+        select new Measurement<long>(advice.Bytes, new("keyspace", keyspace.Name), new("prefix", prefix),
+            new("command", command with { Substitute = "kvctl range list" }));
 }

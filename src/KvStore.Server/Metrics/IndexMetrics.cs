@@ -33,8 +33,9 @@ internal static class IndexMetrics
             from index in IndexOperations.Current(node.Map)
             let keyspace = node.Map!.Find(new KeyspaceId(index.Definition.KeyspaceId))
             where keyspace is not null
-            select new Measurement<long>(value(index), new("keyspace", keyspace.Name),
-                new("prefix", LabelOf(index.Definition.Prefix.Span)), new("index", index.Definition.Name));
+            let prefix = new KeyLabel(LabelOf(index.Definition.Prefix.Span), keyspace.Name, index.Definition.Prefix)
+            select new Measurement<long>(value(index), new("keyspace", keyspace.Name), new("prefix", prefix),
+                new("index", prefix with { Text = index.Definition.Name }));
     }
 
     /// <summary>Returns a prefix as text if it is printable ASCII, and otherwise in hexadecimal.</summary>

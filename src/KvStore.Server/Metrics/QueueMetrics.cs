@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Unicode;
+using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.Queues;
@@ -42,12 +43,15 @@ internal sealed partial class QueueMetrics(KvNode node, ITimeSource time, ILogge
                 + "under a key prefix. The job of a crashed worker counts as running if the node has no replica of the "
                 + "locks. The jobs are counted every 5 to 60 s. Investigate if the dead jobs increase.");
         meter.CreateObservableGauge(QueueAges.Metric, () => _queues.Select(queue => new Measurement<double>(
-                queue.Value.Age.TotalSeconds, new("keyspace", queue.Key.Keyspace), new("queue", queue.Key.Name))),
+                queue.Value.Age.TotalSeconds, new("keyspace", queue.Key.Keyspace), new("queue", LabelOf(queue.Key)))),
             description: "Time for which the oldest job has been ready or running, by keyspace and queue. It is a "
                 + "lower bound, which can start again at 0 when the leader changes. Investigate if it keeps growing.");
 
         static Measurement<long> Jobs((string Keyspace, string Name) queue, string state, long count) =>
-            new(count, new("keyspace", queue.Keyspace), new("queue", queue.Name), new("state", state));
+            new(count, new("keyspace", queue.Keyspace), new("queue", LabelOf(queue)), new("state", state));
+
+        static KeyLabel LabelOf((string Keyspace, string Name) queue) =>
+            new(queue.Name, queue.Keyspace, ByteString.CopyFromUtf8($"{QueueKeys.Root}{queue.Name}/"));
     }
 
     public void Start() => _measuring = RunAsync(_stop.Token);

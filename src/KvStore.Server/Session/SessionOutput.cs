@@ -149,7 +149,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 var before = _writeResults.Length;
                 try
                 {
-                    _writeResults.Command(ids[i], kinds[i], results[i]);
+                    if (results[i].Status == CommandStatus.EpochNotMatch && Disclose is not null)
+                        _writeResults.Error(ids[i], Disclose(CommandResponses.ErrorOf(results[i])!));
+                    else _writeResults.Command(ids[i], kinds[i], results[i]);
                 }
                 catch (Exception e)
                 {
@@ -170,8 +172,15 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
+    /// <summary>Removes what the caller may not learn from an error. It is null without access control.</summary>
+    public Func<NodeError, NodeError>? Disclose { get; init; }
+
     /// <inheritdoc cref="UnexpectedFailures.Report"/>
-    public NodeError Report(NodeError error) => Context?.Report(error) ?? error;
+    public NodeError Report(NodeError error)
+    {
+        var disclosed = Disclose?.Invoke(error) ?? error;
+        return Context?.Report(disclosed) ?? disclosed;
+    }
 
     /// <summary>
     /// Reports an exception from the recording of a batch. Its operations still get their results, because they belong

@@ -53,6 +53,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         {
             IsBulk = context.Request.CallHeader(CallHeaders.Bulk) is not null, Memory = node.Memory,
             Origin = CallOrigins.Of(context), Call = context.Memory, Context = context,
+            Disclose = gate.IsOn ? error => gate.Disclose(caller, error) : null,
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));

@@ -71,7 +71,8 @@ internal sealed class ApiStage : IAsyncDisposable
             var examiner = _opened.Add(new NodeExaminer(node, options.Founders, transport.Handshakes,
                 new NodeCounters(node, instruments.Workers, instruments.Operations, transport.Processes, disk, time),
                 instruments.Journal, environment.WallClock));
-            var monitoring = new MonitoringService(_metrics.Reader, load, vitals, top, examiner);
+            var visible = new VisibleMetrics(_metrics.Reader, _access.Gate);
+            var monitoring = new MonitoringService(visible, load, vitals, top, examiner);
             var diagnostics = new DiagnosticsService(environment.WallClock,
                 new NodeInspection(node.Id, instruments.Journal, instruments.Settings, _metrics.Reader), top,
                 new IntervalSizes(node),

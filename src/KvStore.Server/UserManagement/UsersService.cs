@@ -89,7 +89,9 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
 
     public async Task<UsersChanged> ImportEtcdAuth(EtcdAuth request, RequestContext context)
     {
-        await etcd.ImportAsync(EtcdAuthConverter.Of(request), context).ConfigureAwait(false);
+        var auth = EtcdAuthConverter.Of(request);
+        await etcd.RequireAccessAfterAsync(auth, context).ConfigureAwait(false);
+        await etcd.ImportAsync(auth, context).ConfigureAwait(false);
         return new UsersChanged();
     }
 

@@ -179,7 +179,10 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
                 // Check the permission again. The user table may have changed since the watch was authorized, and the
                 // periodic check may have skipped this watch.
                 EndIfRevoked(watch);
+                if (create.Route is not null) access.RequireWithinRoute(query);
             }
+            // This check follows the authorization, because its error reveals the range of the start key.
+            if (create.Route is null) RequireEndInRange(query);
             return await watchPath.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -207,7 +210,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
 
     private void End(StreamWatch watch, NodeError error)
     {
-        error = context.Report(error);
+        error = context.Report(access?.Disclose(error) ?? error);
         Cancel(watch);
         if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, error));
     }
@@ -327,7 +330,7 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
 
     private int AddNext(WatchResponse response, StreamWatch watch)
     {
-        var update = WatchUpdates.Next(watch, out var bytes);
+        var update = WatchUpdates.Next(watch, out var bytes, access);
         lock (_lock)
         {
             if (watch.IsCancelled) return 0;
@@ -369,16 +372,21 @@ internal sealed class WatchStream(WatchPath watchPath, RangeResolver ranges, ISe
         var end = create.Key.IsEmpty ? create.End.Memory : (byte[])[.. create.Key.Span, 0];
         var kinds = (create.NoPuts ? WatchKinds.None : WatchKinds.Puts)
             | (create.NoDeletes ? WatchKinds.None : WatchKinds.Deletes);
-        if (create.Route is null && end.IsEmpty && !range.End.IsEmpty)
-            throw NodeException.Invalid(
-                $"end: the interval crosses the boundary of range {range.Id}; create one watch per range, as listed by "
-                + "Cluster.GetMap");
         return new WatchQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             create.FromRevision == 0 ? null : new Revision(create.FromRevision), kinds,
             create.Previous ? PreviousValueMode.Included : PreviousValueMode.Omitted)
         {
             AllowsFuture = create.AllowFuture, AllowsNoEvents = create.AllowNoEvents,
         };
+    }
+
+    private void RequireEndInRange(WatchQuery query)
+    {
+        var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
+        if (query.End.IsEmpty && !range.End.IsEmpty)
+            throw NodeException.Invalid(
+                $"end: the interval crosses the boundary of range {range.Id}; create one watch per range, as listed by "
+                + "Cluster.GetMap");
     }
 
     private static void Check(string name, ByteString key, bool isEtcd)

@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
+using KvStore.Server.Guards;
 using KvStore.Server.Requests;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 using WatchEvent = KvStore.Node.Watches.WatchEvent;
@@ -31,7 +32,7 @@ internal static class WatchUpdates
     /// <summary>
     /// Returns the next update of the watch's current batch, and its size. The batch is cleared after its last event.
     /// </summary>
-    public static WatchUpdate Next(StreamWatch watch, out int bytes)
+    public static WatchUpdate Next(StreamWatch watch, out int bytes, WatchAccess? access = null)
     {
         var piece = watch.Piece!;
         // A watch that starts at a future revision must not be resumed before that revision.
@@ -57,7 +58,7 @@ internal static class WatchUpdates
                 update.Bookmark = new WatchBookmark();
                 break;
             default:
-                update.Ended = End(piece.Error);
+                update.Ended = End(piece.Error is null ? null : access?.Disclose(piece.Error) ?? piece.Error);
                 break;
         }
         if (watch.PieceEventsSent == piece.Events.Count) (watch.Piece, watch.PieceEventsSent) = (null, 0);

@@ -31,8 +31,8 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
 
     /// <summary>
     /// Returns the shortest permitted split key that is above <paramref name="lower"/> and not above
-    /// <paramref name="upper"/>. Every user can read the cluster map, so a split key should reveal as little of any
-    /// stored key as possible.
+    /// <paramref name="upper"/>. Users who may only write the neighbouring keys see it, so it should reveal as little
+    /// of any stored key as possible.
     /// </summary>
     /// <returns>Null if the keys are in one unit, or if <paramref name="lower"/> is not the smaller key.</returns>
     public byte[]? CutBetween(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)

@@ -72,6 +72,8 @@ internal sealed class UserPermissions
     public IReadOnlyList<KeyBounds> Writable(string keyspace) =>
         _named.GetValueOrDefault(keyspace, _others).Write.Intervals;
 
+    /// <summary>An interval that ends before its start is still routed by its start, which must be permitted.</summary>
     private static bool Has(KeyIntervalSet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
-        end is { } border ? keys.Covers(key, border.Span) : keys.Contains(key);
+        end is { } border ? keys.Covers(key, KeyBounds.IsBefore(key, border.Span) ? border.Span : key)
+            : keys.Contains(key);
 }

@@ -106,11 +106,15 @@ public sealed class AuthorizerTests
     [InlineData("EtcdUsers", "Recovery/TakeOver", "++ +++ +++ DDT + AU", "++ +++ +++ DDD + AU")]
     [InlineData("EtcdUsers", "Users/SignIn", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
     [InlineData("EtcdUsers", "Kv/Unlisted", "DD DDD DDD DDD D DD", "DD DDD DDD DDD D DD")]
-    [InlineData("Certificates", "Kv/Get default", "A+ +++ AAA DDT + AU", "UU UUU UUU UUU + AU")]
-    [InlineData("Certificates", "Kv/Get etcd", "AA DDD DDT +DT + AU", "UU UUU UUU UUU + AU")]
-    [InlineData("Certificates", "Kv/Snapshot etcd", "A+ +++ AAA +DT + AU", "UU UUU UUU UUU + AU")]
-    [InlineData("Certificates", "Cluster/Status", "A+ +++ AAA DDT + AU", "UU +++ UUU DDT + AU")]
-    [InlineData("Certificates", "Recovery/TakeOver", "A+ +++ AAA DDT + AU", "DD DDD DDD DDD + AU")]
+    [InlineData("EtcdRoot", "Kv/Get default", "AA DDD TTT DDT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("EtcdRoot", "Kv/Get etcd", "AA DDD TTT +DT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("EtcdRoot", "Kv/Snapshot etcd", "AA DDD TTT +DT + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("EtcdRoot", "Cluster/Status", "AA DDD TTT DDT + AU", "UU DDD UUU DDT + AU")]
+    [InlineData("EtcdRoot", "Recovery/TakeOver", "AA DDD TTT DDT + AU", "DD DDD DDD DDD + AU")]
+    [InlineData("EtcdRoot", "Users/SignIn", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
+    [InlineData("Certificates", "Kv/Get etcd", "A+ +++ AAA +++ + AU", "UU UUU UUU UUU + AU")]
+    [InlineData("Certificates", "Cluster/Status", "A+ +++ AAA +++ + AU", "UU +++ UUU +++ + AU")]
+    [InlineData("Certificates", "Recovery/TakeOver", "A+ +++ AAA +++ + AU", "DD DDD DDD DDD + AU")]
     [InlineData("Certificates", "Users/SignIn", "++ +++ +++ +++ + ++", "++ +++ +++ +++ + ++")]
     [InlineData("Certificates", "Kv/Unlisted", "DD DDD DDD DDD D DD", "DD DDD DDD DDD D DD")]
     [InlineData("Users", "Kv/Get default", "AA ++A +TT DDT + AU +ATA", "UU UUU UUU UUU + AU UUTU")]
@@ -147,8 +151,8 @@ public sealed class AuthorizerTests
     [InlineData(TlsMode.Off, false, "Open EtcdUsers Users")]
     [InlineData(TlsMode.Off, true, "EtcdUsers EtcdUsers Users")]
     [InlineData(TlsMode.Optional, false, "Open EtcdUsers Users")]
-    [InlineData(TlsMode.Required, false, "Certificates Certificates Users")]
-    [InlineData(TlsMode.Required, true, "Certificates Certificates Users")]
+    [InlineData(TlsMode.Required, false, "Certificates EtcdRoot Users")]
+    [InlineData(TlsMode.Required, true, "Certificates EtcdRoot Users")]
     public void The_mode_follows_from_the_settings_and_the_users(TlsMode tls, bool plainPasswords, string modes)
     {
         var options = new KvStoreServerOptions { Tls = tls, EtcdPasswordsWithoutTls = plainPasswords };
@@ -166,6 +170,25 @@ public sealed class AuthorizerTests
         var (state, native) = (StateOf(SecurityMode.EtcdUsers), Callers[0]);
         Assert.Equal('+', LetterOf(state, native, call));
         Assert.Equal('A', LetterOf(state, native with { UsesEtcdApi = true, Keyspace = "etcd" }, call));
+    }
+
+    [Theory]
+    [InlineData("root", "root", true, '+')]
+    [InlineData("root", "reader", true, 'D')]
+    [InlineData("other", "root", true, 'D')]
+    [InlineData("other", "root", false, '+')]
+    public void Only_the_root_of_all_protected_keyspaces_administers(string user, string role, bool isEnabled,
+        char expected)
+    {
+        var blue = new EtcdAuthRecord
+        {
+            Keyspace = "blue", Enabled = isEnabled, Users = { new EtcdUserRecord { Name = user, Roles = { role } } },
+        };
+        var users = EtcdUsers.WithEtcdAuth(EtcdUsers.State.EtcdAuth.Append(blue));
+        var state = new SecurityState(new KvStoreServerOptions { Tls = TlsMode.Required }, users) { Map = Map };
+
+        Assert.Equal(expected, LetterOf(state, new(CallerKind.Certificate, "root", ""), "Backup/ReadRange"));
+        Assert.Equal('D', LetterOf(state, new(CallerKind.Certificate, "ann", ""), "Backup/ReadRange"));
     }
 
     [Fact]
@@ -196,7 +219,8 @@ public sealed class AuthorizerTests
         {
             SecurityMode.Open => (TlsMode.Off, UserTable.Empty),
             SecurityMode.EtcdUsers => (TlsMode.Off, EtcdUsers),
-            SecurityMode.Certificates => (TlsMode.Required, EtcdUsers),
+            SecurityMode.Certificates => (TlsMode.Required, UserTable.Empty),
+            SecurityMode.EtcdRoot => (TlsMode.Required, EtcdUsers),
             _ => (TlsMode.Required, AllUsers),
         };
         return new SecurityState(new KvStoreServerOptions { Tls = tls }, users) { Map = Map, Now = Now };

@@ -27,7 +27,7 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
     public async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, RequestContext context)
     {
         var keyspace = keyspaces.Of(context);
-        if (gate.Mode is SecurityMode.EtcdUsers or SecurityMode.Certificates)
+        if (gate.Mode is not (SecurityMode.Open or SecurityMode.Users))
             await accounts.ReadAsync(keyspace.Name, context.CancellationToken).ConfigureAwait(false);
         var users = gate.LastUsers;
         return new AuthStatusResponse

@@ -70,6 +70,6 @@ internal sealed class SimulatedMonitoring : IDisposable
         var vitals = _vitals.Read();
         (vitals.GcPauseUs, vitals.GcPauseMaxUs) = (0, 0);
         foreach (var link in vitals.Links) link.IsConnected = _cluster.MachineOf(new NodeId(link.NodeId)).IsUp;
-        return new MetricsResponse { Gauges = { MonitoringService.GaugesOf(_metrics.Reader) }, Vitals = vitals };
+        return new MetricsResponse { Gauges = { MonitoringService.GaugesOf(_metrics.Reader.Read()) }, Vitals = vitals };
     }
 }
