@@ -30,6 +30,8 @@ internal sealed class MigrateCommand
         Flag("--full-history", "Copy even a long history, although that stalls the writes of etcd");
     private readonly Option<bool> _skipVerify =
         Flag("--skip-verify", "With --cut-over: compare only the number of keys, for example after --verify");
+    private readonly Option<bool> _unprotected = Flag("--unprotected",
+        "Copy an etcd that has users or client certificates even if the keyspace lacks that protection");
 
     private readonly Option<string?> _quietFor = new("--quiet-for")
     {
@@ -47,6 +49,7 @@ internal sealed class MigrateCommand
         foreach (var option in (Option[])[.. migrate.Modes, .. migrate.Histories, migrate._skipVerify])
             command.Add(option);
         command.Add(migrate._quietFor);
+        command.Add(migrate._unprotected);
         return builder.Runs(command, migrate.RunAsync);
     }
 
@@ -91,6 +94,7 @@ internal sealed class MigrateCommand
         var verification = new Verification(source, cluster, reporter, context.Show);
         var history = parsed.GetValue(_skipHistory) ? HistoryToCopy.None
             : parsed.GetValue(_fullHistory) ? HistoryToCopy.All : HistoryToCopy.AllIfShort;
+        if (!parsed.GetValue(_unprotected)) await RequireProtectionAsync(source, cluster.Migrations, keyspace, token);
         var status = await replication.BeginOrResumeAsync(keyspace, history, token);
         if (status.IsCompleted)
         {
@@ -123,6 +127,23 @@ internal sealed class MigrateCommand
             reporter.WriteLine("repeat the command to resume the migration, or discard it with --abandon");
             throw;
         }
+    }
+
+    /// <summary>etcd's users cannot be copied, because its API does not reveal their password hashes.</summary>
+    private static async Task RequireProtectionAsync(EtcdSource source, KvMigrations migrations, string keyspace,
+        CancellationToken token)
+    {
+        var needed = await source.ProtectionAsync(token);
+        if (needed == KvKeyspaceProtection.None) return;
+        if ((await migrations.DescribeAsync(keyspace, token)).Protection >= needed) return;
+
+        var problem = needed == KvKeyspaceProtection.Users
+            ? $"etcd has users, but keyspace '{keyspace}' has none, so any client could read the copy. Create users "
+                + "first, with 'kvctl user init' or 'etcdctl auth enable', or load etcd's own with 'kvctl etcd restore'"
+            : $"etcd takes client certificates, but any client could read the copy in keyspace '{keyspace}'. Set Tls = "
+                + "required on all nodes first";
+        throw new CommandException(ExitCode.Error,
+            $"{problem}. For an unprotected copy, pass --unprotected. See the upgrade steps of 0.10.0.");
     }
 
     private static string StateOf(KvMigrationStatus status) =>

@@ -3,6 +3,7 @@ using System.Security.Authentication;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Client.Migration;
 using KvStore.Etcd.V3;
 
 namespace KvStore.Cli.Etcd;
@@ -37,7 +38,8 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
 
     /// <exception cref="SourceCompactedException">The request's revision has been compacted.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
-        CallAsync((channel, options) => new KV.KVClient(channel).RangeAsync(request, options), cancellationToken);
+        CallAsync((channel, options) => new KV.KVClient(channel).RangeAsync(request, options).ResponseAsync,
+            cancellationToken);
 
     /// <summary>
     /// Reads keys that exist at the revision, in the given order. Each key is read in a separate call, because etcd
@@ -53,16 +55,25 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     public async Task<Dictionary<long, long>> LeasesAsync(CancellationToken cancellationToken)
     {
         var listed = await CallAsync((channel, options) =>
-            new Lease.LeaseClient(channel).LeaseLeasesAsync(new(), options), cancellationToken);
+            new Lease.LeaseClient(channel).LeaseLeasesAsync(new(), options).ResponseAsync, cancellationToken);
         var leases = new Dictionary<long, long>();
         foreach (var chunk in listed.Leases.Chunk(ConcurrentLeaseCalls))
         {
             var found = await Task.WhenAll(chunk.Select(lease => CallAsync((channel, options) =>
-                new Lease.LeaseClient(channel).LeaseTimeToLiveAsync(new() { ID = lease.ID }, options),
+                new Lease.LeaseClient(channel).LeaseTimeToLiveAsync(new() { ID = lease.ID }, options).ResponseAsync,
                 cancellationToken)));
             foreach (var lease in found.Where(lease => lease.GrantedTTL > 0)) leases[lease.ID] = lease.GrantedTTL;
         }
         return leases;
+    }
+
+    /// <summary>Returns what a client needs to read etcd. A certificate that was given counts as needed.</summary>
+    public async Task<KvKeyspaceProtection> ProtectionAsync(CancellationToken cancellationToken)
+    {
+        await HeadAsync(cancellationToken);
+        if (user is not null || await CallAsync(HasUsersAsync, cancellationToken)) return KvKeyspaceProtection.Users;
+
+        return tls.ClientCertificateContext is null ? KvKeyspaceProtection.None : KvKeyspaceProtection.Certificates;
     }
 
     /// <summary>Opens a stream for one watch, on an endpoint that has just answered and with a fresh token.</summary>
@@ -85,7 +96,24 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
         error.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled
         || error.Status.DebugException is HttpRequestException or IOException;
 
-    private async Task<T> CallAsync<T>(Func<GrpcChannel, CallOptions, AsyncUnaryCall<T>> send,
+    /// <summary>
+    /// Signs in without a name, whose error shows whether authentication is enabled. etcd 3.4 has no AuthStatus, and
+    /// later versions answer it only to root.
+    /// </summary>
+    private static async Task<bool> HasUsersAsync(GrpcChannel channel, CallOptions options)
+    {
+        try
+        {
+            await new Auth.AuthClient(channel).AuthenticateAsync(new(), options);
+            return true;
+        }
+        catch (RpcException e) when (!IsTransient(e))
+        {
+            return !e.Status.Detail.EndsWith("authentication is not enabled", StringComparison.Ordinal);
+        }
+    }
+
+    private async Task<T> CallAsync<T>(Func<GrpcChannel, CallOptions, Task<T>> send,
         CancellationToken cancellationToken)
     {
         var started = Ambient.Time.GetTimestamp();

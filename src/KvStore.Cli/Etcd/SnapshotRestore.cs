@@ -37,9 +37,9 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
                 + $"{status.Source}. Finish that first, or discard it with 'kvctl etcd migrate --abandon'.");
         try
         {
-            status = await LoadAsync(status, cancellationToken);
-            // Load the users first, so that the keyspace is never open without access control.
+            // The users come first, because a backup can read even a closed keyspace.
             if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken);
+            status = await LoadAsync(status, cancellationToken);
             return await _migrations.CompleteAsync(status,
                 _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
                 HasBaseWrites(status.BaseRevision), cancellationToken);
@@ -76,9 +76,9 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
         }
         catch (KvException e) when (!e.IsTransient)
         {
-            throw new CommandException(ExitCode.Error, "the keys are loaded, but the users and roles were refused: "
+            throw new CommandException(ExitCode.Error, "the snapshot's users and roles were refused: "
                 + $"{e.Message.TrimEnd('.')}. The keyspace stays closed. Correct the cause and repeat the command, "
-                + "repeat it with --skip-users, or discard the keys with 'kvctl etcd migrate --abandon'.");
+                + "repeat it with --skip-users, or discard the restore with 'kvctl etcd migrate --abandon'.");
         }
     }
 

@@ -12,4 +12,10 @@ namespace KvStore.Client.Migration;
 /// <param name="Keys">The current number of keys in the keyspace.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvMigrationStatus(string Keyspace, ulong Id, string Source, ulong BaseRevision, ulong Revision,
-    bool IsCompleted, long Keys);
+    bool IsCompleted, long Keys)
+{
+    /// <summary>
+    /// What a client needs to read the keyspace. Only <see cref="KvMigrations.DescribeAsync"/> reports it.
+    /// </summary>
+    public KvKeyspaceProtection Protection { get; init; }
+}

@@ -131,6 +131,6 @@ public sealed class KvMigrations
             (node, options) => send(new MigrationClient(node), options).ResponseAsync, cancellationToken)
             .ConfigureAwait(false);
         return new KvMigrationStatus(keyspace, status.Id, status.Source, status.BaseRevision, status.Revision,
-            status.Completed, (long)status.Keys);
+            status.Completed, (long)status.Keys) { Protection = (KvKeyspaceProtection)status.Protection };
     }
 }

@@ -103,7 +103,7 @@ internal sealed class ClientApi : IDisposable
         Services.Add(NativeMethodTable.Ranges, new(node, ranges, router, time));
         Services.Add(NativeMethodTable.Keyspaces, new(node, ranges, time));
         Services.Add(NativeMethodTable.Indexes, new(node, access.Gate, time));
-        Services.Add(NativeMethodTable.Migration, new(node.Writes, ranges, limits, time));
+        Services.Add(NativeMethodTable.Migration, new(node.Writes, ranges, limits, access.Gate, time));
         Services.Add(NativeMethodTable.Recovery, new(node, time));
         Services.Add(NativeMethodTable.Users, access.Users);
         Services.Add(NativeMethodTable.Reflection, reflection);

@@ -4,6 +4,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Node.Writes;
 using KvStore.Protocol.V1;
+using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
@@ -17,13 +18,25 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Migration;
 
 /// <summary>Implements kvstore.v1.Migration. Each call is one command in the log of the keyspace's group.</summary>
-internal sealed class MigrationService(WritePath writes, RangeResolver ranges, RequestLimits limits, ITimeSource time)
+internal sealed class MigrationService(WritePath writes, RangeResolver ranges, RequestLimits limits, AccessGate gate,
+    ITimeSource time)
 {
     private const int SourceLengthMax = 256;
     private const int KeyBytesShown = 100;
 
-    public Task<MigrationStatus> Describe(DescribeMigrationRequest request, RequestContext context) =>
-        ProposeAsync(request.Keyspace, () => new Migrate(), context);
+    public async Task<MigrationStatus> Describe(DescribeMigrationRequest request, RequestContext context)
+    {
+        var status = await ProposeAsync(request.Keyspace, () => new Migrate(), context).ConfigureAwait(false);
+        if (!gate.IsGuarding) return status;
+
+        status.Protection = await gate.ConfirmModeAsync(context.CancellationToken).ConfigureAwait(false) switch
+        {
+            SecurityMode.Users or SecurityMode.EtcdRoot => KeyspaceProtection.Users,
+            SecurityMode.Certificates => KeyspaceProtection.Certificates,
+            _ => gate.LastUsers.Protects(request.Keyspace) ? KeyspaceProtection.Users : KeyspaceProtection.None,
+        };
+        return status;
+    }
 
     public Task<MigrationStatus> Begin(BeginMigrationRequest request, RequestContext context) =>
         ProposeAsync(request.Keyspace, () =>

@@ -197,8 +197,45 @@ public sealed class MigrateTests : IDisposable
         AssertFailed(8, "--from-user", await scene.RunAsync([.. tls, authority.File]));
         AssertFailed(8, "authentication failed", await scene.RunAsync([.. tls, .. user, authority.Write("w", "no")]));
         AssertFailed(5, "is unavailable", await scene.RunAsync([.. tls, other.File]));
-        Succeeded(await scene.RunAsync([.. tls, .. user, authority.Write("p", "secret")]));
+        string[] signedIn = [.. tls, .. user, authority.Write("p", "secret")];
+        AssertFailed(1, "etcd has users", await scene.RunAsync(signedIn));
+        Succeeded(await scene.RunAsync([.. signedIn, "--unprotected"]));
         Assert.NotNull(await scene.Cluster.Client.Keyspace("etcd").GetAsync("a"));
+    }
+
+    [EtcdFact]
+    public async Task No_key_is_copied_until_the_keyspace_is_as_protected_as_etcd()
+    {
+        using var authority = new TestAuthority();
+        var (server, root) = (authority.MakeNode(1), authority.MakeClient("root"));
+        var options = new Testing.KvTestClusterOptions
+        {
+            Nodes = 1, ConfigureNode = node => node with { EtcdPasswordsWithoutTls = true, EtcdBcryptCost = 4 },
+        };
+        await using var scene = await StartAsync(options, "--cert-file", server, "--key-file",
+            TestAuthority.KeyOf(server), "--trusted-ca-file", authority.File, "--client-cert-auth",
+            "--bcrypt-cost", "4");
+        await scene.PutAsync("a");
+        string[] migrate =
+        [
+            "--cut-over", "--quiet-for", "1ms", "--from", scene.Etcd.TlsEndpoint,
+            "--from-cert", root, "--from-key", TestAuthority.KeyOf(root), "--from-ca", authority.File,
+        ];
+
+        AssertFailed(1, "etcd takes client certificates", await scene.RunAsync(migrate));
+        await EnableUsersAsync(new Auth.AuthClient(scene.Etcd.Channel));
+        AssertFailed(1, "etcd has users", await scene.RunAsync(migrate));
+        Assert.True(await scene.Cluster.Client.Cluster.Migrations.DescribeAsync("etcd") is { Id: 0, Keys: 0 });
+
+        await EnableUsersAsync(new Auth.AuthClient(scene.Target));
+        Succeeded(await scene.RunAsync(migrate));
+
+        static async Task EnableUsersAsync(Auth.AuthClient auth)
+        {
+            await auth.UserAddAsync(new() { Name = "root", Password = "secret", Options = new() });
+            await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
+            await auth.AuthEnableAsync(new());
+        }
     }
 
     [EtcdFact]

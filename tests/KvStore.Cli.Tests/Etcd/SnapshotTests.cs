@@ -98,6 +98,7 @@ public sealed class SnapshotTests : IDisposable
         await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "--user", "root:root", "snapshot", "save", In("a.db"));
 
         Assert.Contains("stays closed", await RestoreAsync(scene.Cluster, In("a.db"), exitCode: 1));
+        Assert.Equal(0, (await scene.Cluster.Client.Cluster.Migrations.DescribeAsync("etcd")).Keys);
         Assert.Contains("3 users and 2 roles were not loaded",
             await RestoreAsync(scene.Cluster, In("a.db"), exitCode: 0, "--skip-users"));
 
