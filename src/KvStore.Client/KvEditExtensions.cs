@@ -81,8 +81,9 @@ public static class KvEditExtensions
         {
             throw new KvSerializationException(
                 $"The edit of the key '{stored.Key}' is refused, because it is unclear which array element keeps the "
-                + $"field '{e.Message}', which the type does not read. Declare that field, change the elements instead "
-                + "of copying them, or remove, add and change elements in separate edits.", stored.Key);
+                + $"field '{e.Message}', which the type does not read. Give the elements a [JsonExtensionData] "
+                + "property, which copies keep. Or change the elements instead of copying them, and remove and add "
+                + "elements in separate edits. See the upgrade steps of 0.10.0.", stored.Key);
         }
     }
 

@@ -97,6 +97,18 @@ def test_a_serializer_that_sorts_by_a_fraction_does_not_confuse_objects(edited: 
     assert result == {"parcels": [light]}
 
 
+def test_a_copy_that_moves_and_gets_another_id_is_refused_unless_its_model_allows_extras(edited: Edit) -> None:
+    class OpenLine(pydantic.BaseModel, extra="allow"):
+        id: str
+
+    stored = [{"id": "1", "price": 2}, {"id": "2", "price": 3}]
+    with pytest.raises(ValueError, match=r"'price'.*extra=\"allow\""):
+        edited(stored, list[Line], lambda lines: [lines[1], dataclasses.replace(lines[0], id="3")])
+
+    result = edited(stored, list[OpenLine], lambda lines: [lines[1], lines[0].model_copy(update={"id": "3"})])
+    assert result == [{"id": "2", "price": 3}, {"id": "3", "price": 2}]
+
+
 def test_another_id_is_not_taken_for_a_new_element_when_an_object_leaves_the_array(edited: Edit) -> None:
     def finish(board: Board) -> None:
         board.done.append(board.waiting.pop(0))

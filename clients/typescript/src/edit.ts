@@ -1,12 +1,10 @@
-import { unclearElements } from "./edits/ambiguity.js";
-import { isObject } from "./edits/collections.js";
+import { groupBy, isObject } from "./edits/collections.js";
 import { linkOrigins } from "./edits/identity.js";
 import type { JsonNode } from "./edits/json-node.js";
-import { Matching } from "./edits/matching.js";
-import { Moves } from "./edits/moves.js";
-import { Profile, type Paths } from "./edits/profile.js";
+import { Matching, zip } from "./edits/matching.js";
 import { UnclearElementError } from "./edits/undeclared.js";
 import { parseVerbatim, stringifyJson } from "./json.js";
+import { classOf } from "./platform.js";
 
 /**
  * Applies the changes that a program has made to its model of a record, and keeps the rest of the record. `before` and
@@ -17,22 +15,29 @@ export function applyEdit(key: string, stored: string, before: JsonNode, after: 
   linkOrigins(before, after);
 
   try {
-    return stringifyJson(new Merger().mergeRecord(before, after));
+    return stringifyJson(new Merger(before, after).mergeRecord());
   } catch (cause) {
     if (!(cause instanceof UnclearElementError)) throw cause;
     throw new TypeError(`The edit of the key '${key}' is refused, because it is unclear which array element keeps the `
-      + `field '${cause.message}', which the codec does not read. Declare that field, change the elements instead of `
-      + "copying them, or remove, add and change elements in separate edits.", { cause });
+      + `field '${cause.message}', which the codec does not read. Declare the elements with z.looseObject, whose `
+      + "copies keep such fields. Or change the elements instead of copying them, and remove and add elements in "
+      + "separate edits. See the upgrade steps of 0.10.0.", { cause });
   }
 }
 
 class Merger {
-  readonly #paths: Paths = new Map();
-  readonly #moves = new Moves();
+  /** Whether the result has an object that continues none, and so may be the copy of any element. */
+  #hasNewObject = false;
+  #elements: Record<"before" | "after", Map<string, JsonNode[]>> | undefined;
 
-  mergeRecord(before: JsonNode, after: JsonNode): unknown {
-    const merged = this.#merge(before, after);
-    this.#moves.check(before, this.#paths);
+  constructor(readonly before: JsonNode, readonly after: JsonNode) {}
+
+  mergeRecord(): unknown {
+    const merged = this.#merge(this.before, this.after);
+
+    // Beside a new object, a missing element may have been copied instead of removed.
+    if (this.#hasNewObject)
+      for (const node of this.before.walk()) if (node.isElement && !node.isContinued) node.requireDeclared();
     return merged;
   }
 
@@ -41,10 +46,14 @@ class Merger {
     const before = after.origin ?? counterpart;
     const stored = before?.stored;
     if (!before || stored === undefined) return this.#add(after);
+    before.isContinued ||= classOf(before.json) === classOf(after.json);
 
     if (isObject(stored) && isObject(before.json) && isObject(after.json))
       return this.#mergeMembers(stored, before, after);
-    if (before.text === after.text && keepsObjects(before, after)) return stored;
+    if (before.text === after.text && keepsObjects(before, after)) {
+      for (const node of before.walk()) node.isContinued = true;
+      return stored;
+    }
 
     // Only objects and arrays have parts that the model may have omitted.
     const hasParts = Array.isArray(stored) && stored.some(item => isObject(item) || Array.isArray(item));
@@ -55,9 +64,9 @@ class Merger {
   /** A new value can contain elements that the edit has moved into it. */
   #add(after: JsonNode): unknown {
     if (after.items.length > 0) return after.items.map(item => this.#merge(undefined, item));
-    if (after.members.size === 0) return after.json;
+    if (!isObject(after.json)) return after.json;
 
-    this.#moves.noteAdded(after);
+    this.#hasNewObject = true;
     return Object.fromEntries([...after.members].map(([name, member]) => [name, this.#merge(undefined, member)]));
   }
 
@@ -67,27 +76,44 @@ class Merger {
 
     for (const [name, member] of after.members) {
       const old = before.members.get(name);
+      if (members.has(name) || old?.text !== member.text) members.set(name, this.#merge(old, member));
       // A member that was absent stays so, although the model writes it as null.
-      if (members.has(name) || member.json !== null || old?.json !== null) members.set(name, this.#merge(old, member));
+      else if (member.json !== null) members.set(name, member.json);
     }
     return Object.fromEntries(members);
   }
 
   #mergeItems(before: JsonNode, after: JsonNode): unknown[] {
-    const profilesOf = (array: JsonNode): Profile[] => array.items.map(item => new Profile(item, this.#paths));
-    const matching = new Matching(profilesOf(before), profilesOf(after));
-    const unclear = unclearElements(matching);
-    for (const { node } of unclear) node.requireDeclared();
-    this.#moves.noteArray(matching);
+    const matching = new Matching(before.items, after.items, (old, successor) => this.#hasMoved(old, successor));
+    const sources = new Map(matching.sources);
 
-    // The unclear elements have no undeclared members, so these pairs only keep the stored form of equal values.
-    const spare = matching.gone().filter(each => unclear.has(each));
-    const spareSources = new Map(matching.added().slice(0, spare.length).map((item, rank) => [item, spare[rank]]));
-    for (const { node } of spareSources.keys()) this.#moves.noteAdded(node);
+    // These pairs pass on no undeclared member. They only keep the stored digits of equal values.
+    const added = matching.added();
+    const spares = added.length > 0 ? matching.gone().filter(old => !old.isReused && old.isFullyDeclared) : [];
+    for (const [item, spare] of zip(added, spares)) {
+      sources.set(item, spare);
+      this.#hasNewObject ||= item.isContainer;
+    }
 
-    return matching.current.map(item =>
-      this.#merge((matching.sources.get(item) ?? spareSources.get(item))?.node, item.node));
+    return after.items.map(item => this.#merge(sources.get(item), item));
   }
+
+  /** An element has moved if another has its position, and its id or value has not become rarer. */
+  #hasMoved(old: JsonNode, successor: JsonNode): boolean {
+    this.#elements ??= { before: elementsByLabel(this.before), after: elementsByLabel(this.after) };
+    const { before, after } = this.#elements;
+    const label = labelOf(old);
+
+    return label !== labelOf(successor) && (after.get(label)?.length ?? 0) >= (before.get(label)?.length ?? 0);
+  }
+}
+
+function labelOf(element: JsonNode): string {
+  return element.id ? `id:${element.id}` : element.text;
+}
+
+function elementsByLabel(root: JsonNode): Map<string, JsonNode[]> {
+  return groupBy(root.walk().filter(node => node.isElement), labelOf);
 }
 
 /** Equal JSON can hide an exchange of objects that differ only in their undeclared members. */

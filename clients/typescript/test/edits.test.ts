@@ -38,6 +38,15 @@ test("equal objects take their undeclared fields along", async () => {
   expect(await edited([first, second], Lines, lines => lines.reverse())).toEqual([second, first]);
 });
 
+test("a copy that moves and gets another id is refused unless its schema is loose", async () => {
+  const stored = [{ id: "1", price: 2 }, { id: "2", price: 3 }];
+  const move = <T>([first, second]: T[]): T[] => [second, { ...first, id: "3" }];
+
+  await expect(edited(stored, Lines, move)).rejects.toThrow(/'price'.*z\.looseObject/);
+  expect(await edited(stored, z.array(z.looseObject({ id: z.string() })), move))
+    .toEqual([{ id: "2", price: 3 }, { id: "3", price: 2 }]);
+});
+
 test("a codec that reorders elements does not confuse their objects", async () => {
   const codec: Codec<z.infer<typeof Lines>> = { parse: Lines.parse, encode: lines => [...lines].reverse() };
   const [first, second] = [{ sku: "a", price: 2 }, { sku: "b", price: 3 }];

@@ -39,6 +39,30 @@ public sealed partial class EditTests(SingleNode node) : SharedNode(node)
         await EditAsync<Line[]>(Twins, lines => [lines[1], lines[0]]));
 
     [Fact]
+    public async Task A_copy_that_moves_and_gets_another_id_is_refused_unless_it_has_extension_data()
+    {
+        const string Stored = """[{"id":"1","price":2},{"id":"2","price":3}]""";
+
+        var refusal = await Assert.ThrowsAsync<KvSerializationException>(
+            () => EditAsync<Line[]>(Stored, lines => [lines[1], lines[0] with { Id = "3" }]));
+        var edited = await EditAsync<OpenLine[]>(Stored, lines => [lines[1], lines[0] with { Id = "3" }]);
+
+        Assert.Matches(@"'price'.*\[JsonExtensionData\]", refusal.Message);
+        Assert.Equal("""[{"id":"2","price":3},{"id":"3","price":2}]""", edited);
+    }
+
+    [Fact]
+    public async Task An_object_keeps_its_undeclared_fields_under_another_name() => Assert.Equal(
+        """{"new":{"sku":"a","price":2}}""",
+        await EditAsync<Dictionary<string, Line>>("""{"old":{"sku":"a","price":2}}""",
+            lines => new() { ["new"] = lines["old"] }));
+
+    [Fact]
+    public async Task A_default_object_is_not_mistaken_for_the_copy_of_a_removed_element() => Assert.Equal(
+        """{"lines":[],"gift":{"sku":"none","status":null,"id":null}}""",
+        await EditAsync<Basket>("""{"lines":[{"sku":"a","price":2}]}""", basket => basket with { Lines = [] }));
+
+    [Fact]
     public async Task A_generated_contract_follows_objects_through_dictionaries_and_derived_types()
     {
         var client = Client.WithSerializer(new KvJsonSerializer(ShelfJson.Default));
@@ -74,6 +98,17 @@ public sealed partial class EditTests(SingleNode node) : SharedNode(node)
     private sealed record Line(string? Sku, string? Status)
     {
         public string? Id { get; set; }
+    }
+
+    private sealed record OpenLine(string Id)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Others { get; init; }
+    }
+
+    private sealed record Basket(Line[] Lines)
+    {
+        public Line Gift { get; init; } = new("none", null);
     }
 
     [JsonDerivedType(typeof(Box), "box")]

@@ -15,9 +15,9 @@ class Kind(Enum):
     DECLARED = auto()
     """Any edit of a record without undeclared fields."""
     IDS = auto()
-    """Any edit of elements with unique ids."""
-    NAMES = auto()
-    """Elements with unique names, which stay. An array either gains or loses elements."""
+    """Any change or move of elements with unique ids. The record either gains or loses elements."""
+    VALUES = auto()
+    """Moves of unchanged elements without ids. The record either gains or loses elements."""
     ANY = auto()
     """Duplicates, renames and elements without a name. Only these edits may be refused."""
 
@@ -41,6 +41,8 @@ class Edit:
         self._random = random.Random(seed)
         self._fresh = itertools.count(10)
         self._is_free = self.kind in (Kind.DECLARED, Kind.ANY)
+        self._may_delete = self._is_free or self._chance(0.5)
+        self._may_insert = self._is_free or not self._may_delete
         self.stored = {"parts": self._stored_parts(depth=2)}
         self.result = {"parts": self._edit(self.stored["parts"])}
 
@@ -77,18 +79,25 @@ class Edit:
 
     def _change(self, part: Part) -> Part:
         changed = part | {"count": self._count()}
-        if self.kind is not Kind.NAMES and self._chance(0.3):
+        if self._chance(0.3):
             # Without an id, an element in which every field has changed would be a new one.
             changed = (changed if "id" in part else part) | {"item": f"item {next(self._fresh)}"}
         return changed | {"parts": self._edit(part["parts"])} if "parts" in part else changed
 
     def _edit(self, parts: list[Part]) -> list[Part]:
-        deletes, inserts = self._chance(0.5), self._chance(0.5)
+        deletes = self._may_delete and self._chance(0.5)
+        inserts = self._may_insert and self._chance(0.5)
+        changes = self.kind is not Kind.VALUES
         remaining = [part for part in parts if not (deletes and self._chance(0.3))]
-        edited = [self._change(part) if self._chance(0.35) else part for part in remaining]
+        edited = [self._change(part) if changes and self._chance(0.35) else part for part in remaining]
         if self._chance(0.4):
             edited = self._shuffle(edited)
-        for _ in range(self._random.randint(1, 2) if inserts and not (deletes and self.kind is Kind.NAMES) else 0):
+
+        insertions = self._random.randint(1, 2) if inserts else 0
+        # In an array of unchanged length, a new element could be taken for a change of a deleted one.
+        if insertions and insertions == len(parts) - len(edited):
+            insertions += 1
+        for _ in range(insertions):
             added, first = self._new_part(edited), 0
             if self._is_free and edited and self._chance(0.2):
                 twin = without(self._random.choice(edited), UNDECLARED)

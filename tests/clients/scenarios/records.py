@@ -45,16 +45,16 @@ def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
     for codec in kv.codecs():
         # The items name the lines of the result. None stands for the first line with the new count.
         for items, lines in [
-            ([None, "b", "c"], [first | {"count": 5}, second, new]),
+            ([None, "b"], [first | {"count": 5}, second]),
             (["b", "a"], [second, first]),
-            (["b", "c"], [second, new]),
-            (["c"], [new]),
-            (["c", "b", None], [new, second, first | {"count": 5}]),
+            (["c", "b", "a"], [new, second, first]),
+            (["b"], [second]),
         ]:
             kv.put(key, f'{{{kept},"lines":{json.dumps([first, second])}}}', ttl=3600)
             assert kv.edit_record(key, codec, items, 5) is True
             assert (kv.get(key)[: len(kept) + 1], parse(kv.get(key))["lines"]) == ("{" + kept, lines), codec
         assert kv.ttl_of(key)
+        assert "'note'" in error_of(kv.edit_record, key, codec, ["c"], 5).message, codec
         kv.put(key, json.dumps({"lines": [second, first]}))
         kv.edit_record(key, codec, ["a"], 5)
         assert parse(kv.get(key)) == {"lines": [first]}, codec
@@ -97,8 +97,8 @@ def many_edits_and_a_large_one_follow_the_identity_of_array_elements(stage: Stag
     check_generated_edits(stage.kv, stage.name, range(100, 1000))
 
     # The record is almost as long as a value may be. Half of its elements are equal for the program.
-    stored = [{"count": 1, UNDECLARED: at} | ({"item": f"{at}"} if at % 2 else {}) for at in range(46_000)]
-    changed = [{"item": "first"}, *(part | {"count": 2} if "item" in part else part for part in stored)]
+    stored = [{"count": 1, UNDECLARED: at} | ({"id": at} if at % 2 else {}) for at in range(46_000)]
+    changed = [{"id": -1}, *(part | {"count": 2} if "id" in part else part for part in stored)]
     own = stage.connect(driver=stage.start_own_driver())
     [result] = edit_each(own, stage.name, [({"parts": stored}, without({"parts": changed}, UNDECLARED))])
     assert result == {"parts": changed}

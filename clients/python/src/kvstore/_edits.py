@@ -1,45 +1,58 @@
 """Applies the changes that a program has made to its model of a record, and keeps the rest of the record."""
 
+import functools
+import re
+from collections import Counter
 from typing import Any
 
-from ._ambiguity import unclear_elements
 from ._elements import Matching
 from ._identity import link_origins
 from ._json import ExactFloat, dumps, loads_exactly
-from ._moves import Moves
 from ._nodes import Node
-from ._profiles import NUMBER, Profiler
 from ._undeclared import UnclearElementError
+
+_NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?")
 
 
 def apply_edit(key: bytes, stored: bytes, before: Node, after: Node) -> bytes:
     """`before` and `after` are the JSON of the model. They lack the members that the model does not declare."""
     before.record = loads_exactly(stored)
     link_origins(before, after)
-    merger = _Merger(Profiler(before.record))
 
     try:
-        merged = merger.merge(before, after)
-        merger.moves.check(before)
+        return dumps(_Merger(before, after).merge_record())
     except UnclearElementError as field:
         raise ValueError(
             f"The edit of the key '{key.decode(errors='replace')}' is refused, because it is unclear which array "
-            f"element keeps the field '{field}', which the model does not read. Declare that field, change the "
-            "elements instead of copying them, or remove, add and change elements in separate edits."
+            f"element keeps the field '{field}', which the model does not read. Make the elements pydantic models with "
+            'extra="allow", whose copies keep such fields. Or change the elements instead of copying them, and remove '
+            "and add elements in separate edits. See the upgrade steps of 0.10.0."
         ) from None
-    return dumps(merged)
 
 
 class _Merger:
-    def __init__(self, profiler: Profiler) -> None:
-        self._profiler = profiler
-        self.moves = Moves(profiler)
+    def __init__(self, before: Node, after: Node) -> None:
+        self._before = before
+        self._after = after
+        self._has_new_object = False
+        """Whether the result has an object that continues none, and so may be the copy of any element."""
 
-    def merge(self, counterpart: Node | None, after: Node) -> Any:
+    def merge_record(self) -> Any:
+        merged = self._merge(self._before, self._after)
+
+        # Beside a new object, a missing element may have been copied instead of removed.
+        if self._has_new_object:
+            for node in self._before.walk():
+                if node.is_element and not node.is_continued:
+                    node.require_declared()
+        return merged
+
+    def _merge(self, counterpart: Node | None, after: Node) -> Any:
         """Returns the JSON to store. The origin of an object takes precedence over the counterpart in its place."""
         before = after.origin or counterpart
         if before is None:
             return self._add(after)
+        before.is_continued |= type(before.json) is type(after.json)
 
         match before.stored, before.json, after.json:
             case (dict(), dict(), dict()):
@@ -47,8 +60,10 @@ class _Merger:
             case (None, _, _) if after.origin:
                 return self._add(after)
             case _ if before.text == after.text and _keeps_objects(before, after):
+                for node in before.walk():
+                    node.is_continued = True
                 return before.stored
-            case (int() | float(), str(), str()) if NUMBER.fullmatch(before.json) and NUMBER.fullmatch(after.json):
+            case (int() | float(), str(), str()) if _NUMBER.fullmatch(before.json) and _NUMBER.fullmatch(after.json):
                 # pydantic writes a decimal as text by default, which an index on the number would refuse.
                 return ExactFloat(after.json)
             # Only objects and lists have parts that the model may have omitted.
@@ -58,42 +73,54 @@ class _Merger:
 
     def _add(self, after: Node) -> Any:
         """A new value can contain elements that the edit has moved into it."""
-        if after.members:
-            self.moves.note_added(after)
-            return {name: self.merge(None, member) for name, member in after.members.items()}
-        return [self.merge(None, item) for item in after.items] if after.items else after.json
+        if isinstance(after.json, dict):
+            self._has_new_object = True
+            return {name: self._merge(None, member) for name, member in after.members.items()}
+        return [self._merge(None, item) for item in after.items] if after.items else after.json
 
     def _merge_members(self, before: Node, after: Node) -> dict[str, Any]:
-        stored, old, new = before.stored, before.json, after.json
+        stored, old, new = before.stored, before.members, after.members
         merged = {name: member for name, member in stored.items() if name in new or name not in old}
 
-        for name, member in after.members.items():
+        for name, member in new.items():
             if name in stored:
-                merged[name] = self.merge(before.members.get(name), member)
+                merged[name] = self._merge(old.get(name), member)
+            elif name not in old or old[name].text != member.text:
+                merged[name] = self._merge(None, member)
             # A member that was absent stays so, although the model writes it as null.
-            elif member.json is not None or old.get(name, False) is not None:
-                merged[name] = self.merge(None, member)
+            elif member.json is not None:
+                merged[name] = member.json
         return merged
 
     def _merge_items(self, before: Node, after: Node) -> Any:
         if not before.stored_items:
             return self._add(after)
 
-        matching = Matching(*([self._profiler.profile(item) for item in array.items] for array in (before, after)))
-        unclear = unclear_elements(matching)
-        for profile in unclear:
-            profile.node.require_declared()
-        self.moves.note_array(matching)
+        matching = Matching(before.items, after.items, self._has_moved)
 
-        # The unclear elements have no undeclared members, so these pairs only keep the stored form of equal values.
-        unclear_nodes = {profile.node for profile in unclear}
-        spare = [at for at in matching.gone() if before.items[at] in unclear_nodes]
-        spare_sources = dict(zip(matching.added(), spare, strict=False))
-        for at in spare_sources:
-            self.moves.note_added(after.items[at])
+        # These pairs pass on no undeclared member. They only keep the stored digits of equal values.
+        spares = (old for old in matching.gone() if not old.is_reused and old.is_fully_declared)
+        spare_sources = dict(zip(matching.added(), spares, strict=False))
+        self._has_new_object |= any(isinstance(item.json, dict | list) for item in spare_sources)
 
-        sources = {at: before.items[source] for at, source in (matching.sources | spare_sources).items()}
-        return [self.merge(sources.get(at), item) for at, item in enumerate(after.items)]
+        sources = matching.sources | spare_sources
+        return [self._merge(sources.get(item), item) for item in after.items]
+
+    def _has_moved(self, old: Node, successor: Node) -> bool:
+        """An element has moved if another has its position, and its id or value has not become rarer."""
+        return _label(old) != _label(successor) and _label(old) not in self._rarer_labels
+
+    @functools.cached_property
+    def _rarer_labels(self) -> Counter[bytes]:
+        return _count_labels(self._before) - _count_labels(self._after)
+
+
+def _label(element: Node) -> bytes:
+    return b"id:" + element.id if element.id else element.text
+
+
+def _count_labels(root: Node) -> Counter[bytes]:
+    return Counter(_label(node) for node in root.walk() if node.is_element)
 
 
 def _keeps_objects(before: Node, after: Node) -> bool:

@@ -1,117 +1,89 @@
 """Finds the element that each element of an edited array continues. docs/guide/records.md has the rules."""
 
-from collections import Counter
+from collections.abc import Callable
 
 from ._alignment import places_of
-from ._profiles import Profile
-from ._renumbering import find_renumbered, is_renumbered_in_place
+from ._json import dumps
+from ._nodes import Node
 
 
 class Matching:
-    """Pairs the elements before an edit with those after it, from the strongest evidence to the weakest."""
+    """Pairs the elements before an edit with those after it."""
 
-    def __init__(self, old: list[Profile], new: list[Profile]) -> None:
-        self.old = old
-        self.new = new
-        self.has_shrunk = len(new) < len(old)
-        self.sources: dict[int, int] = {}
-        """The old position for each new one."""
-        self.holders = Counter(value for profile in old for value in {*profile.values, profile.name})
-        """The number of old elements that have each value or name."""
+    def __init__(self, old: list[Node], new: list[Node], has_moved: Callable[[Node, Node], bool]) -> None:
+        """`has_moved` returns whether an old element has reappeared elsewhere, and so is not the new one."""
+        self._old = old
+        self._new = new
+        self.sources: dict[Node, Node] = {}
+        """The old element for each new one."""
 
         self._match_objects()
-        self.untraced_old = self.gone()
-        self.untraced_new = self.added()
-        """The positions that the identity of the objects has not decided."""
+        self._match_unchanged_positions()
+        self._match_ids()
+        self._match_values()
+        self._match_only_change(has_moved)
 
-        self._match_renumbered_in_place()
-        self.renumbered = self._match_keys()
-        """The old positions whose ids and other values point to different elements."""
-        self._match_equals()
-
-        self.anchors = dict(self.sources)
-        """The pairs that do not rest on their position."""
-        self.is_in_place = not self.has_shrunk and self._keeps_positions()
-        """Whether the edit may have done nothing but change and append elements."""
-        self._match_positions()
-
-        self.old_gaps = _gaps(len(old), {source: source for source in self.anchors.values()})
-        self.new_gaps = _gaps(len(new), self.anchors)
-        """Two elements with the same gap follow the same anchor."""
-
-    def gone(self) -> list[int]:
+    def gone(self) -> list[Node]:
         kept = set(self.sources.values())
-        return [at for at in range(len(self.old)) if at not in kept]
+        return [source for source in self._old if source not in kept]
 
-    def added(self) -> list[int]:
-        return [at for at, profile in enumerate(self.new) if at not in self.sources and not profile.node.origin]
-
-    def _keeps_positions(self) -> bool:
-        return all(at == source for at, source in self.sources.items())
+    def added(self) -> list[Node]:
+        return [item for item in self._new if item not in self.sources and not item.origin]
 
     def _match_objects(self) -> None:
-        positions = {profile.node: at for at, profile in enumerate(self.old)}
-        for at, profile in enumerate(self.new):
-            if profile.node.origin in positions:
-                self.sources[at] = positions[profile.node.origin]
+        own = set(self._old)
+        self.sources.update((item, item.origin) for item in self._new if item.origin and item.origin in own)
 
-    def _match_renumbered_in_place(self) -> None:
-        if self.untraced_old == self.untraced_new and is_renumbered_in_place(self.old, self.new):
-            self.sources.update(zip(self.untraced_new, self.untraced_old, strict=True))
+    def _match_unchanged_positions(self) -> None:
+        """If only one position has changed, equal elements cannot have taken each other's places."""
+        if len(self._old) != len(self._new):
+            return
 
-    def _match_keys(self) -> set[int]:
+        pairs = zip(self._old, self._new, strict=True)
+        unchanged = {item: source for source, item in pairs if _is_unchanged(source, item)}
+        if len(unchanged) >= len(self._old) - 1:
+            self.sources.update(unchanged)
+
+    def _match_ids(self) -> None:
+        olds, gone, added = _by_unique_id(self._old), set(self.gone()), set(self.added())
+        for element_id, item in _by_unique_id(self._new).items():
+            if item in added and olds.get(element_id) in gone:
+                self.sources[item] = olds[element_id]
+
+    def _match_values(self) -> None:
+        twins_by_text, copies_by_text = _by_text(self.gone()), _by_text(self.added())
+        groups = [(twins, copies_by_text[text]) for text, twins in twins_by_text.items() if text in copies_by_text]
+        for twins, copies in groups:
+            self.sources.update(zip(copies, twins, strict=False))
+
+        # The JSON cannot show which of several equal elements was added, removed or moved.
+        order = [int(self.sources[item].step) for item in self._new if item in self.sources]
+        is_reordered = order != sorted(order)
+        for twins, copies in groups:
+            may_be_confused = len(twins) > 1 and (is_reordered or len(twins) != len(copies))
+            if may_be_confused and len({dumps(twin.stored) for twin in twins}) > 1:
+                for twin in twins:
+                    twin.require_declared()
+
+    def _match_only_change(self, has_moved: Callable[[Node, Node], bool]) -> None:
         gone, added = self.gone(), self.added()
-        olds, news = places_of(self.old[at].key for at in gone), places_of(self.new[at].key for at in added)
-        unique = [key for key, places in olds.items() if key and len(places) == len(news[key]) == 1]
-        pairs = {added[news[key][0]]: gone[olds[key][0]] for key in unique}
+        if len(self._old) != len(self._new) or len(gone) != 1 or len(added) != 1:
+            return
 
-        renumbered = find_renumbered(self.old, self.new, pairs)
-        sources = set(renumbered.values())
-        for at, source in pairs.items():
-            is_contradicted = at in renumbered or source in sources
-            if not is_contradicted and (self.old[source].id or _keeps_first_member(self.old[source], self.new[at])):
-                self.sources[at] = source
-        return sources
-
-    def _match_equals(self) -> None:
-        gone, added = self.gone(), self.added()
-        news = places_of(self.new[at].node.text for at in added)
-
-        for text, ranks in places_of(self.old[at].node.text for at in gone).items():
-            twins, copies = [gone[rank] for rank in ranks], [added[rank] for rank in news[text]]
-            # If the number of equal elements has changed, those that stayed in their positions come first.
-            staying = set(twins) & set(copies) if len(twins) != len(copies) else set()
-            self.sources.update((at, at) for at in staying)
-            self.sources.update(zip(sorted(set(copies) - staying), sorted(set(twins) - staying), strict=False))
-
-    def _match_positions(self) -> None:
-        for at in sorted(set(self.gone()) & set(self.added())):
-            if self._is_changed_copy(self.old[at], self.new[at]):
-                self.sources[at] = at
-
-    def _is_changed_copy(self, old: Profile, new: Profile) -> bool:
-        keeps_own_name = old.name in new.names and self.holders[old.name] == 1
-        if old.has_other_id(new):
-            return not self.has_shrunk and (keeps_own_name or (self.is_in_place and old.values == new.values))
-        if keeps_own_name or old.node.is_reused or self.has_shrunk:
-            return keeps_own_name
-
-        if self.is_in_place:
-            has_only_position = old.is_anonymous and new.is_anonymous and len(self.new) == len(self.old)
-            return has_only_position or bool(old.values & new.values)
-        return any(self.holders[value] == 1 for value in old.significant & new.values)
+        source, item = gone[0], added[0]
+        if source.step == item.step and not source.is_reused and not has_moved(source, item):
+            self.sources[item] = source
 
 
-def _gaps(length: int, anchors: dict[int, int]) -> list[int]:
-    """Returns, for each position, the old position of the last anchor up to it."""
-    gaps, last = [], -1
-    for at in range(length):
-        last = anchors.get(at, last)
-        gaps.append(last)
-    return gaps
+def _is_unchanged(source: Node, item: Node) -> bool:
+    return item.origin is source if item.origin else not source.is_reused and source.text == item.text
 
 
-def _keeps_first_member(old: Profile, new: Profile) -> bool:
-    """A number in the first place, such as that of a line, may be the true identity."""
-    name, first = next((name, member) for name, member in old.node.json.items() if member is not None)
-    return isinstance(first, dict | list) or bool(first == new.node.json.get(name))
+def _by_unique_id(elements: list[Node]) -> dict[bytes, Node]:
+    holders = places_of(element.id for element in elements)
+    return {element_id: elements[places[0]] for element_id, places in holders.items() if element_id and not places[1:]}
+
+
+def _by_text(elements: list[Node]) -> dict[bytes, list[Node]]:
+    holders = places_of(element.text for element in elements)
+    return {text: [elements[at] for at in places] for text, places in holders.items()}

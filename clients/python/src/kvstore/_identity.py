@@ -19,7 +19,7 @@ def trace(value: object, encoded: bytes) -> Node:
 
 
 def link_origins(before: Node, after: Node) -> None:
-    """Gives each array element that is still the same object its origin. An object that had two places has none."""
+    """Gives each part that is still the same object its origin. An object that had two places has none."""
     places: dict[int, Node | None] = {}
     for node in before.walk():
         if node.instance is not None:
@@ -27,7 +27,7 @@ def link_origins(before: Node, after: Node) -> None:
 
     for node in after.walk():
         origin = places.get(id(node.instance))
-        if origin and (node.is_element or origin.is_element):
+        if origin and node is not after:
             node.origin = origin
             origin.is_reused = True
 

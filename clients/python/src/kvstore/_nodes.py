@@ -5,7 +5,10 @@ from typing import Any
 
 from ._alignment import align
 from ._json import dumps
-from ._undeclared import require_declared
+from ._undeclared import UnclearElementError, require_declared
+
+# A program leaves these values in a member that it has not set, so they identify nothing.
+_BLANKS = {b"null", b"0", b'""', b'"00000000-0000-0000-0000-000000000000"'}
 
 
 class Node:
@@ -22,6 +25,8 @@ class Node:
         """After the edit: the node that had the same object before."""
         self.is_reused = False
         """Before the edit: whether the object is still in the record afterwards."""
+        self.is_continued = False
+        """Before the edit: whether the result has a value that was written from the stored form."""
         self.record: Any = None
         """In the root before the edit: the stored record."""
         self._text = b""
@@ -48,6 +53,12 @@ class Node:
         return self._text
 
     @property
+    def id(self) -> bytes:
+        """The JSON of the member `id`, or empty if it is missing or blank."""
+        text = next((member.text for name, member in self.members.items() if name.lower() == "id"), b"")
+        return b"" if text in _BLANKS else text
+
+    @property
     def stored(self) -> Any:
         """Before the edit: the value as it is stored, or None if it has no stored form."""
         if self.parent is None:
@@ -65,9 +76,15 @@ class Node:
             self._stored_items = self._align(self.stored) if isinstance(self.stored, list) else []
         return self._stored_items
 
+    @property
+    def is_fully_declared(self) -> bool:
+        return not any(node._own_undeclared() for node in self.walk())
+
     def require_declared(self) -> None:
-        """Raises `UnclearElementError` if the stored form has a member that the model lacks."""
-        require_declared([self.stored], [self.json])
+        """Raises `UnclearElementError` if a part that is not continued has a stored member that the model lacks."""
+        for node in self.walk():
+            if not node.is_continued and (names := node._own_undeclared()):
+                raise UnclearElementError(names[0])
 
     def walk(self) -> Iterator["Node"]:
         pending = [self]
@@ -75,6 +92,12 @@ class Node:
             node = pending.pop()
             pending += node.children
             yield node
+
+    def _own_undeclared(self) -> list[str]:
+        """A null counts as absent."""
+        stored = self.stored
+        members = stored.items() if isinstance(stored, dict) else ()
+        return [name for name, member in members if member is not None and name not in self.members]
 
     def _align(self, stored: list[Any]) -> list[Any]:
         aligned = align(stored, self.json, len({item.text for item in self.items}))

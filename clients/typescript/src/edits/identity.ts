@@ -11,13 +11,13 @@ export function trace(value: unknown, encoded: string): JsonNode {
   return root;
 }
 
-/** Gives each array element that is still the same object its origin. An object that had two places has none. */
+/** Gives each part that is still the same object its origin. An object that had two places has none. */
 export function linkOrigins(before: JsonNode, after: JsonNode): void {
   const places = groupBy(before.walk().filter(node => node.instance), node => node.instance);
 
   for (const node of after.walk()) {
     const origin = single(places.get(node.instance));
-    if (origin && (node.isElement || origin.isElement)) {
+    if (origin && node !== after) {
       node.origin = origin;
       origin.isReused = true;
     }

@@ -1,7 +1,10 @@
 import { stringifyJson } from "../json.js";
 import { align } from "./alignment.js";
 import { entriesOf, isObject } from "./collections.js";
-import { requireDeclared } from "./undeclared.js";
+import { requireDeclared, UnclearElementError } from "./undeclared.js";
+
+/** A program leaves these values in a member that it has not set, so they identify nothing. */
+const blanks = new Set(["null", "0", '""', '"00000000-0000-0000-0000-000000000000"']);
 
 /** A value in the JSON of a model, before or after an edit, with links to its stored form and the program's object. */
 export class JsonNode {
@@ -13,6 +16,8 @@ export class JsonNode {
   origin: JsonNode | undefined;
   /** Before the edit: whether the object is still in the record afterwards. */
   isReused = false;
+  /** Before the edit: whether the result has a value that was written from the stored form. */
+  isContinued = false;
   /** In the root before the edit: the stored record. */
   record: unknown;
   #text: string | undefined;
@@ -40,6 +45,12 @@ export class JsonNode {
     return this.#text ??= stringifyJson(this.json);
   }
 
+  /** The JSON of the member `id`, or empty if it is missing or blank. */
+  get id(): string {
+    const text = [...this.members].find(([name]) => name.toLowerCase() === "id")?.[1].text ?? "";
+    return blanks.has(text) ? "" : text;
+  }
+
   /** Before the edit: the value as it is stored, or undefined if it has no stored form. */
   get stored(): unknown {
     if (!this.parent) return this.record;
@@ -54,15 +65,27 @@ export class JsonNode {
     return this.#storedItems ??= this.#align();
   }
 
-  /** Throws an `UnclearElementError` if the stored form has a member that the model lacks. */
+  get isFullyDeclared(): boolean {
+    return this.walk().every(node => node.#findOwnUndeclared() === undefined);
+  }
+
+  /** Throws an `UnclearElementError` if a part that is not continued has a stored member that the model lacks. */
   requireDeclared(): void {
-    requireDeclared([this.stored], [this.json]);
+    for (const node of this.walk()) {
+      const name = node.isContinued ? undefined : node.#findOwnUndeclared();
+      if (name !== undefined) throw new UnclearElementError(name);
+    }
   }
 
   walk(): JsonNode[] {
     const nodes: JsonNode[] = [this];
     for (const node of nodes) for (const child of node.children) nodes.push(child);
     return nodes;
+  }
+
+  /** A null counts as absent. */
+  #findOwnUndeclared(): string | undefined {
+    return entriesOf(this.stored).find(([name, member]) => member !== null && !this.members.has(name))?.[0];
   }
 
   #align(): unknown[] {

@@ -9,14 +9,19 @@ namespace KvStore.Client.Internal.Edits;
 /// </summary>
 internal sealed class JsonEdit
 {
-    private readonly Dictionary<(int Parent, string Name), int> _paths = [];
     private readonly Utf8JsonWriter _json;
-    private readonly MoveCheck _moves;
+    private readonly ModelNode _before;
+    private readonly ModelNode _after;
+    private (ILookup<string, ModelNode> Before, ILookup<string, ModelNode> After)? _elements;
 
-    private JsonEdit(Utf8JsonWriter json)
+    /// <summary>Whether the result has an object that continues none, and so may be the copy of any element.</summary>
+    private bool _hasNewObject;
+
+    private JsonEdit(Utf8JsonWriter json, ModelNode before, ModelNode after)
     {
         _json = json;
-        _moves = new MoveCheck(ProfileOf);
+        _before = before;
+        _after = after;
     }
 
     /// <exception cref="UnclearElementException">It is unclear which element keeps an undeclared member.</exception>
@@ -28,11 +33,34 @@ internal sealed class JsonEdit
         var result = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(result))
         {
-            var edit = new JsonEdit(json);
+            var edit = new JsonEdit(json, before, after);
             edit.Write(before, after);
-            edit._moves.Check(before);
+            edit.CheckRemovals();
         }
         return result.WrittenMemory;
+    }
+
+    private static string LabelOf(ModelNode element) => element.Id is { } id ? $"id:{id}" : element.Text;
+
+    private static ILookup<string, ModelNode> ElementsByLabel(ModelNode root) =>
+        root.Walk().Where(node => node.IsElement).ToLookup(LabelOf);
+
+    /// <summary>Beside a new object, a missing element may have been copied instead of removed.</summary>
+    private void CheckRemovals()
+    {
+        if (!_hasNewObject) return;
+
+        foreach (var element in _before.Walk().Where(node => node is { IsElement: true, IsContinued: false }))
+            element.RequireDeclared();
+    }
+
+    /// <summary>An element has moved if another has its position, and its id or value has not become rarer.</summary>
+    private bool HasMoved(ModelNode old, ModelNode successor)
+    {
+        var (before, after) = _elements ??= (ElementsByLabel(_before), ElementsByLabel(_after));
+        var label = LabelOf(old);
+
+        return label != LabelOf(successor) && after[label].Count() >= before[label].Count();
     }
 
     /// <summary>The origin of an object takes precedence over the counterpart in its place.</summary>
@@ -49,11 +77,18 @@ internal sealed class JsonEdit
         // Only objects and arrays have parts that the model may have omitted.
         var hasParts = kind == JsonValueKind.Array
             && stored.EnumerateArray().Any(item => item.ValueKind is JsonValueKind.Object or JsonValueKind.Array);
+        before.IsContinued |= before.Kind == after.Kind;
 
         if (kind == JsonValueKind.Object) MergeMembers(stored, before, after);
-        else if (before.Text == after.Text && KeepsObjects(before, after)) Copy(stored);
+        else if (before.Text == after.Text && KeepsObjects(before, after)) Keep(stored, before);
         else if (hasParts && before.StoredItems.Length > 0) MergeItems(before, after);
         else Add(after);
+    }
+
+    private void Keep(JsonElement stored, ModelNode before)
+    {
+        foreach (var node in before.Walk()) node.IsContinued = true;
+        Copy(stored);
     }
 
     /// <summary>A new value can contain elements that the edit has moved into it.</summary>
@@ -62,7 +97,7 @@ internal sealed class JsonEdit
         var nodes = after.Walk();
         if (nodes.Skip(1).All(node => node.Origin is null))
         {
-            nodes.ForEach(_moves.NoteAdded);
+            _hasNewObject |= nodes.Exists(node => node.Kind == JsonValueKind.Object);
             Copy(after.Json);
         }
         else if (after.Kind == JsonValueKind.Array)
@@ -73,17 +108,15 @@ internal sealed class JsonEdit
         }
         else
         {
-            _moves.NoteAdded(after);
+            _hasNewObject = true;
             _json.WriteStartObject();
-            foreach (var member in after.Children) AddMember(member);
+            foreach (var member in after.Children)
+            {
+                _json.WritePropertyName(member.Name);
+                Write(null, member);
+            }
             _json.WriteEndObject();
         }
-    }
-
-    private void AddMember(ModelNode member)
-    {
-        _json.WritePropertyName(member.Name);
-        Write(null, member);
     }
 
     private void MergeMembers(JsonElement storedObject, ModelNode before, ModelNode after)
@@ -111,37 +144,37 @@ internal sealed class JsonEdit
         foreach (var (name, member) in unwritten)
         {
             // A member that was absent stays so, although the model writes it as null.
-            var wasNull = before.Members.GetValueOrDefault(name)?.Kind == JsonValueKind.Null;
-            if (member.Kind != JsonValueKind.Null || !wasNull) AddMember(member);
+            var isDefault = before.Members.GetValueOrDefault(name)?.Text == member.Text;
+            if (isDefault && member.Kind == JsonValueKind.Null) continue;
+
+            _json.WritePropertyName(name);
+            if (isDefault) Copy(member.Json);
+            else Write(null, member);
         }
         _json.WriteEndObject();
     }
 
     private void MergeItems(ModelNode before, ModelNode after)
     {
-        var matching = new ElementMatching([.. before.Items.Select(ProfileOf)], [.. after.Items.Select(ProfileOf)]);
-        var unclear = Ambiguity.FindUnclear(matching);
-        foreach (var element in unclear) element.Node.RequireDeclared();
-        _moves.NoteArray(matching);
+        var matching = new ElementMatching(before.Items, after.Items, HasMoved);
+        var sources = new Dictionary<ModelNode, ModelNode>(matching.Sources);
 
-        // The unclear elements have no undeclared members, so these pairs only keep the stored form of equal values.
-        var sources = new Dictionary<ElementProfile, ElementProfile>(matching.Sources);
-        foreach (var (item, spare) in matching.FindAdded().Zip(matching.FindGone().Where(unclear.Contains)))
+        // These pairs pass on no undeclared member. They only keep the stored digits of equal values.
+        var spares = matching.FindGone().Where(old => !old.IsReused && old.IsFullyDeclared);
+        foreach (var (item, spare) in matching.FindAdded().Zip(spares))
         {
             sources[item] = spare;
-            _moves.NoteAdded(item.Node);
+            _hasNewObject |= item.IsContainer;
         }
 
         _json.WriteStartArray();
-        foreach (var item in matching.Current) Write(sources.GetValueOrDefault(item)?.Node, item.Node);
+        foreach (var item in after.Items) Write(sources.GetValueOrDefault(item), item);
         _json.WriteEndArray();
     }
 
     /// <summary>Equal JSON can hide an exchange of objects that differ only in their undeclared members.</summary>
     private static bool KeepsObjects(ModelNode before, ModelNode after) => (after.Origin ?? before) == before
         && before.Children.Zip(after.Children).All(pair => KeepsObjects(pair.First, pair.Second));
-
-    private ElementProfile ProfileOf(ModelNode node) => new(node, _paths);
 
     private void Copy(JsonElement value) => _json.WriteRawValue(value.GetRawText(), skipInputValidation: true);
 }

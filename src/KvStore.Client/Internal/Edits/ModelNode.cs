@@ -52,6 +52,9 @@ internal sealed class ModelNode
     /// <summary>Before the edit: whether the object is still in the record afterwards.</summary>
     public bool IsReused { get; set; }
 
+    /// <summary>Before the edit: whether the result has a value that was written from the stored form.</summary>
+    public bool IsContinued { get; set; }
+
     /// <summary>In the root before the edit: the stored record.</summary>
     public JsonElement Record { get; set; }
 
@@ -65,6 +68,11 @@ internal sealed class ModelNode
 
     public string Text => _text ??= Json.GetRawText();
 
+    /// <summary>The JSON of the member <c>id</c>, or null if it is missing or has the value of an unset one.</summary>
+    public string? Id =>
+        Members.Values.FirstOrDefault(member => member.Name.Equals("id", StringComparison.OrdinalIgnoreCase))?.Text
+            is { } id and not ("null" or "0" or "\"\"" or "\"00000000-0000-0000-0000-000000000000\"") ? id : null;
+
     /// <summary>Before the edit: the value as it is stored. It is undefined if the value has no stored form.</summary>
     public JsonElement Stored =>
         _parent is null ? Record
@@ -74,8 +82,16 @@ internal sealed class ModelNode
     /// <summary>The stored elements in the model's order, or none if its elements cannot be traced to them.</summary>
     public JsonElement[] StoredItems => _storedItems ??= AlignStoredItems();
 
-    /// <exception cref="UnclearElementException">The stored form has a member that the model lacks.</exception>
-    public void RequireDeclared() => UndeclaredMembers.RequireNone([Stored], [Json]);
+    public bool IsFullyDeclared => Walk().TrueForAll(node => node.FindOwnUndeclared() is null);
+
+    /// <exception cref="UnclearElementException">
+    /// A part that the result does not continue has a stored member that the model lacks.
+    /// </exception>
+    public void RequireDeclared()
+    {
+        foreach (var node in Walk().Where(node => !node.IsContinued))
+            if (node.FindOwnUndeclared() is { } member) throw new UnclearElementException(member);
+    }
 
     public List<ModelNode> Walk()
     {
@@ -83,6 +99,8 @@ internal sealed class ModelNode
         for (var at = 0; at < nodes.Count; at++) nodes.AddRange(nodes[at].Children);
         return nodes;
     }
+
+    private string? FindOwnUndeclared() => UndeclaredMembers.FindOwn(Stored, Members.Keys);
 
     /// <summary>The default serializer reads names in any case.</summary>
     private JsonElement FindStoredMember(string name)

@@ -12,7 +12,7 @@ internal static class ObjectIdentity
         Attach(root, value, contract.Type, contract.Options);
 
     /// <summary>
-    /// Gives each array element that is still the same object its origin. An object that had two places has none.
+    /// Gives each part that is still the same object its origin. An object that had two places has none.
     /// </summary>
     public static void LinkOrigins(ModelNode before, ModelNode after)
     {
@@ -20,10 +20,9 @@ internal static class ObjectIdentity
         foreach (var node in before.Walk())
             if (node.Instance is { } instance && !places.TryAdd(instance, node)) places[instance] = null;
 
-        foreach (var node in after.Walk())
+        foreach (var node in after.Walk().Skip(1))
         {
             if (node.Instance is null || places.GetValueOrDefault(node.Instance) is not { } origin) continue;
-            if (!node.IsElement && !origin.IsElement) continue;
 
             node.Origin = origin;
             origin.IsReused = true;
