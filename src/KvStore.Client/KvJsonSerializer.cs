@@ -8,9 +8,10 @@ namespace KvStore.Client;
 
 /// <summary>Stores typed values as UTF-8 JSON, with System.Text.Json. Thread-safe.</summary>
 /// <remarks>
-/// System.Text.Json ignores fields by default. This serializer writes the fields of a tuple, or of another type that
-/// has public fields but no properties, whatever the options say. Other types follow the options. A
-/// <see cref="TimeSpan"/> is also read from an ISO 8601 duration, which the other SDKs write.
+/// Whatever the options say, this serializer also stores public fields, and reads private setters and auto-properties
+/// without a setter. It refuses a value that a read would not restore, such as an object of an undeclared derived type.
+/// <see cref="JsonIgnoreAttribute"/> leaves a member out. A <see cref="TimeSpan"/> is also read from an ISO 8601
+/// duration, which the other SDKs write.
 /// </remarks>
 public sealed class KvJsonSerializer : IKvSerializer
 {
@@ -55,15 +56,16 @@ public sealed class KvJsonSerializer : IKvSerializer
         _contracts ??= ContractsOf(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
     /// <inheritdoc/>
-    public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, GetTypeInfo<T>());
+    public KvBytes Serialize<T>(T value) => ContractOf<T>().Write(value);
 
     /// <inheritdoc/>
-    public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span,
-        (JsonTypeInfo<T>?)Contracts.ForReading.Find(typeof(T)) ?? GetTypeInfo<T>());
+    public T? Deserialize<T>(KvBytes bytes) => ContractOf<T>().Read<T>(bytes.Span);
 
     /// <summary>Returns the JSON contract with which a type is stored, including the names of its members.</summary>
     /// <exception cref="NotSupportedException">The serializer has no metadata for the type.</exception>
-    public JsonTypeInfo<T> GetTypeInfo<T>() => (JsonTypeInfo<T>?)Contracts.Find(typeof(T))
+    public JsonTypeInfo<T> GetTypeInfo<T>() => (JsonTypeInfo<T>)ContractOf<T>().Writing;
+
+    private ValueContract ContractOf<T>() => Contracts.Find(typeof(T))
         ?? throw new NotSupportedException(
             $"The serializer has no JSON metadata for {typeof(T)}. Add [JsonSerializable] for that type to a "
             + "JsonSerializerContext, and set KvClientOptions.Serializer to a KvJsonSerializer with that context.");

@@ -46,6 +46,14 @@ internal sealed class RecordCommands(Connection connection)
         return replies;
     });
 
+    public async Task<List<string[]>> StoreAwkwardValuesAsync(string key) =>
+    [
+        await StoreAsync(key, "Field", new Wallet { Field = 100 }, wallet => wallet.Field),
+        await StoreAsync(key, "Balance", new Wallet().Deposit(100), wallet => wallet.Balance),
+        await StoreAsync(key, "Coins", new Wallet { Coins = { 100 } }, wallet => wallet.Coins.Sum()),
+        await StoreAsync<Wallet>(key, "Bonus", new GiftWallet { Bonus = 100 }, wallet => (wallet as GiftWallet)?.Bonus),
+    ];
+
     public Task UpdateTwiceAsync(string key, string kind, JsonElement[] operands) => Client.RunAsync(async tx =>
     {
         foreach (var operand in operands)
@@ -73,6 +81,19 @@ internal sealed class RecordCommands(Connection connection)
     public async Task<long> CountLeftOutAsync(string prefix, string name) =>
         (await Client.Indexes.VerifyAsync(prefix, name)).RecordsLeftOut;
 
+    private async Task<string[]> StoreAsync<T>(string key, string member, T value, Func<T, int?> read)
+    {
+        try
+        {
+            await Client.PutAsync(key, value);
+        }
+        catch (KvSerializationException e)
+        {
+            return [member, e.Message];
+        }
+        return [member, $"{read((await Client.GetValueAsync<T>(key))!)}"];
+    }
+
     private KvClient ClientOf(string codec) =>
         codec == "generated" ? Client.WithSerializer(new KvJsonSerializer(InvoiceJson.Default)) : Client;
 }
@@ -82,6 +103,26 @@ internal enum InvoiceState { Open, PastDue }
 
 internal sealed record Part(int? Id, int? Line, string? Item, int? ProductId, int? Count, Part? Maker,
     List<Part>? Parts);
+
+internal class Wallet
+{
+    public int Field;
+
+    public int Balance { get; private set; }
+
+    public List<int> Coins { get; } = [];
+
+    public Wallet Deposit(int amount)
+    {
+        Balance += amount;
+        return this;
+    }
+}
+
+internal sealed class GiftWallet : Wallet
+{
+    public int Bonus { get; init; }
+}
 
 internal sealed record InvoiceLine(string Item, int Count);
 

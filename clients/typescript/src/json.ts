@@ -1,3 +1,4 @@
+import { lossOf } from "./losses.js";
 import { classOf, randomUuid } from "./platform.js";
 
 /** A JSON number with more digits than a `number` has, such as a decimal of .NET. Arithmetic rounds it. */
@@ -10,6 +11,13 @@ export class Decimal extends Number {
     if (!/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) throw new RangeError(`'${text}' is not a JSON number.`);
     this.decimal = text;
   }
+}
+
+/** An object in a value that is being written. */
+interface Place {
+  member: unknown;
+  holder: object;
+  name: string;
 }
 
 /** Starts the strings that stand for exact numbers while `JSON` works. Stored text cannot guess it. */
@@ -40,12 +48,26 @@ function parseNumbers(text: string, mayRound: (token: string) => boolean): unkno
   });
 }
 
-/** Like `JSON.stringify`, but a `bigint` or a `Decimal` becomes a JSON number with all its digits. */
+/**
+ * Like `JSON.stringify`, but a `bigint` or a `Decimal` becomes a JSON number with all its digits. Throws a `TypeError`
+ * that names the member if JSON would lose it, as it does a `Set`, a `Map` or `NaN`.
+ */
 export function stringifyJson(value: unknown): string {
   const mark = marker ??= randomUuid();
-  const json = JSON.stringify(value, (_, member: unknown) => {
+  const places: Place[] = [];
+
+  const json = JSON.stringify(value, function (this: Record<string, unknown>, name, member: unknown) {
+    if (typeof member === "string" || typeof member === "boolean") return member;
     if (typeof member === "bigint") return `${mark}${member}`;
-    return isDecimal(member) ? `${mark}${member.decimal}` : member;
+    if (isDecimal(member)) return `${mark}${member.decimal}`;
+
+    const loss = lossOf(member === null ? this[name] : member, member);
+    if (loss) {
+      throw new TypeError(`${pathOf(this, name, places)} ${loss}, which JSON cannot represent. Convert it, for example `
+        + "with toJSON or a codec. See the upgrade steps of 0.10.0.");
+    }
+    if (typeof member === "object") places.push({ member, holder: this, name });
+    return member;
   }) as string | undefined;
   if (json === undefined) throw new TypeError(`A value of type ${typeof value} has no JSON form.`);
   return json.includes(mark) ? json.replace(new RegExp(`"${mark}([^"]+)"`, "g"), "$1") : json;
@@ -54,6 +76,12 @@ export function stringifyJson(value: unknown): string {
 /** @internal */
 export function isDecimal(value: unknown): value is Decimal {
   return typeof value === "object" && classOf(value) === "Number" && "decimal" in (value as object);
+}
+
+function pathOf(holder: object, name: string, places: Place[]): string {
+  const outer = places.filter(place => place.member === holder).at(-1);
+  if (!outer) return "$";
+  return pathOf(outer.holder, outer.name, places) + (Array.isArray(holder) ? `[${name}]` : `.${name}`);
 }
 
 function isInteger(token: string): boolean {

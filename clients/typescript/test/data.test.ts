@@ -82,6 +82,47 @@ test("numbers that JavaScript would round keep their digits", async () => {
   expect((await kv.get("numbers"))?.text).toBe(json);
 });
 
+class Account {
+  #balance = 100;
+
+  get balance(): number {
+    return this.#balance;
+  }
+}
+
+test.for<[unknown, string]>([
+  [new Set([1]), "Set"], [new Map([["a", 1]]), "Map"], [NaN, "NaN"], [-Infinity, "Infinity"], [new Date(NaN), "Date"],
+  [new Uint8Array(1), "Uint8Array"], [new Error("failed"), "Error"], [/a/, "RegExp"], [Promise.resolve(1), "Promise"],
+  [new Account(), "'balance'"],
+])("%o is refused with its path, wherever it is written", async ([lost, cause]) => {
+  const value = { lines: [{}, { extra: lost }] };
+  const writes = [
+    () => kv.putJson("lossy", value), () => kv.queue("lossy").enqueueJson(value),
+    () => kv.transaction(tx => tx.putJson("lossy", value)), () => kv.update("lossy", { mergePatch: value }),
+  ];
+
+  for (const write of writes)
+    await expect(async () => write()).rejects.toThrow(new RegExp(`\\.lines\\[1\\]\\.extra .*${cause}`));
+  expect(await kv.get("lossy")).toBeUndefined();
+});
+
+test("a class with a computed getter, and a set that a codec converts, are stored", async () => {
+  class Line {
+    count = 2;
+
+    get double(): number {
+      return 2 * this.count;
+    }
+  }
+  const codec =
+    z.codec(z.array(z.number()), z.set(z.number()), { decode: all => new Set(all), encode: all => [...all] });
+
+  await kv.putJson("set", new Set([1]), { codec });
+
+  expect(await kv.getJson("set", { codec })).toEqual(new Set([1]));
+  expect(stringifyJson([new Line(), new Date(0), null])).toBe('[{"count":2},"1970-01-01T00:00:00.000Z",null]');
+});
+
 test("numbers that JavaScript has written stay numbers", () => {
   const numbers = [0.1 + 0.2, 1e20, 1e21, 5e-324, Number.MAX_VALUE, Number.MIN_SAFE_INTEGER, 1 / 3e6, 2 ** 60];
   expect(parseJson(stringifyJson(numbers))).toEqual(numbers);

@@ -233,6 +233,16 @@ function recordCommands(client: () => Client) {
         return replies;
       });
     },
+    async store_awkward_values(key: string) {
+      const replies = [];
+      const values = { coins: new Set([100]), rates: new Map([["a", 100]]), rate: NaN };
+      for (const [member, value] of Object.entries(values)) {
+        const outcome = await client().putJson(key, { [member]: value })
+          .then(async () => (await client().get(key))?.text, (error: Error) => error.message);
+        replies.push([member, outcome]);
+      }
+      return replies;
+    },
     update_twice: (key: string, kind: string, operands: never[]) =>
       client().transaction(tx => operands.forEach(operand => tx.update(key, updateOf(key, kind, operand)))),
     increment_with_ttl: (key: string, keepTtl: boolean) => client().increment(key, 1, { keepTtl }),

@@ -116,18 +116,15 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
     }
 
     [Fact]
-    public void A_type_with_properties_keeps_its_fields_out_of_the_JSON() =>
-        Assert.Equal("""{"name":"ann"}""", Client.Serialize(new Mixed()).ToString());
-
-    [Fact]
-    public void Fields_beside_a_tuple_are_not_written_but_are_read_as_release_0_5_0_stored_them()
+    public void Fields_beside_a_tuple_are_stored_and_may_be_missing_in_stored_values()
     {
         foreach (var serializer in (KvJsonSerializer[])[KvJsonSerializer.Default, new(Context.Default)])
         {
             var json = serializer.Serialize(new Account { Name = ("ann", 3), Password = "new", Changed = () => { } });
-            Assert.Equal("""{"name":{"item1":"ann","item2":3},"level":1}""", json.ToString());
-            Assert.Equal(("ann", 3), serializer.Deserialize<Account>(json)!.Name);
-            Assert.Equal("old", serializer.Deserialize<Account>("""{"name":{},"password":"old"}""")!.Password);
+            var read = serializer.Deserialize<Account>(json)!;
+
+            Assert.Equal((("ann", 3), "new", null), (read.Name, read.Password, read.Changed));
+            Assert.Equal(2, serializer.Deserialize<Account>("""{"name":{},"level":2}""")!.Level);
         }
     }
 
@@ -163,13 +160,6 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
     internal sealed record Order(string Item, int Count);
 
     internal sealed record Route(List<Vector2?> Stops, Route? Next);
-
-    private sealed class Mixed
-    {
-        public string Field = "ann";
-
-        public string Name => Field;
-    }
 
     internal sealed class Account
     {

@@ -51,6 +51,18 @@ class Part:
     parts: "list[Part] | None" = None
 
 
+@dataclasses.dataclass
+class Wallet:
+    rate: float = 0
+    inner: "Wallet | None" = None
+    balance = 0
+
+
+@dataclasses.dataclass
+class GiftWallet(Wallet):
+    bonus: int = 0
+
+
 @cache
 def models() -> dict[str, type[Any]]:
     """Imports pydantic on demand, because that takes a third of a driver's start, and most drivers never need it."""
@@ -100,6 +112,20 @@ class RecordCommands(IndexCommands):
             return [await edit(tx, stored, edited) for stored, edited in edits]
 
         return await self.transact(body)
+
+    async def store_awkward_values(self, key: str) -> list[list[str]]:
+        async def store(member: str, value: Wallet) -> list[str]:
+            try:
+                await done(self.kv.put_json(key, value))
+            except ValueError as error:
+                return [member, str(error)]
+            wallet = await done(self.kv.get_json(key, model=Wallet))
+            return [member, str(getattr(wallet.inner or wallet, member, None))]
+
+        rich = Wallet()
+        rich.balance = 100
+        values = {"balance": rich, "bonus": Wallet(inner=GiftWallet(bonus=100)), "rate": Wallet(float("nan"))}
+        return [await store(member, value) for member, value in values.items()]
 
     async def update_twice(self, key: str, kind: str, operands: list[Any]) -> None:
         updates: dict[str, Any] = {

@@ -1,4 +1,5 @@
 import json
+import re
 from decimal import Decimal
 from pathlib import Path
 
@@ -47,3 +48,10 @@ def a_typed_value_is_decoded_and_encoded(stage: Stage) -> None:
     stage.kv.put(stage.name, '{"item":"äpfel","count":3}')
     assert stage.kv.add_to_order(stage.name) is True
     assert json.loads(stage.kv.get(stage.name)) == {"item": "äpfel", "count": 4}
+
+
+@scenario()
+def a_typed_value_survives_or_is_refused_with_the_name_of_its_member(stage: Stage) -> None:
+    """Each driver stores the values that its language's JSON loses, and returns the 100 in them or the refusal."""
+    for member, outcome in stage.kv.store_awkward_values(stage.name):
+        assert outcome == "100" or re.search(rf"(?i)[.']{member}\b", outcome), (member, outcome)

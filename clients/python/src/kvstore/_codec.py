@@ -3,7 +3,8 @@
 import json
 from typing import Any, Protocol, TypeVar, overload
 
-from ._json import DEFAULT_STYLE, Style, dumps, loads, loads_exactly, to_camel_case
+from ._json import DEFAULT_STYLE, Style, dumps, has_only_builtin_types, loads, loads_exactly, to_camel_case
+from ._losses import require_lossless
 from ._models import convert
 
 T = TypeVar("T")
@@ -34,7 +35,17 @@ class JsonCodec:
         self._style = Style(to_camel_case if camel_case else str, decimal_numbers)
 
     def encode(self, value: Any) -> bytes:
-        return dumps(value, self._style)
+        """Raises `ValueError` if a member would not come back, such as NaN or an object of an undeclared subclass."""
+        if not has_only_builtin_types(value):
+            require_lossless(value, self._style)
+
+        try:
+            return dumps(value, self._style)
+        except ValueError as error:
+            # The fast encoder does not name the member that is NaN.
+            if str(error).startswith("Out of range float"):
+                require_lossless(value, self._style)
+            raise
 
     def decode(self, data: bytes, model: Any) -> Any:
         return loads(data) if model is None else convert(loads_exactly(data), model, self._style.naming)

@@ -53,7 +53,7 @@ def loads_exactly(data: bytes) -> Any:
 
 
 def dumps(value: object, style: Style = DEFAULT_STYLE) -> bytes:
-    text = _encode(value) if _has_only_builtin_types(value) else _write(value, style)
+    text = _encode(value) if has_only_builtin_types(value) else _write(value, style)
     # An unpaired surrogate has no UTF-8 form, and its backslash escape is valid JSON.
     return text.encode(errors="backslashreplace")
 
@@ -68,7 +68,7 @@ def _read_float(text: str) -> float:
     return number if shortest == text or Decimal(shortest) == Decimal(text) else ExactFloat(text)
 
 
-def _has_only_builtin_types(value: Any) -> bool:
+def has_only_builtin_types(value: Any) -> bool:
     """Whether the fast encoder can be used, which would round an `ExactFloat`. `marshal` refuses all subclasses."""
     try:
         marshal.dumps(value)

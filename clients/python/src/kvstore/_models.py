@@ -94,7 +94,7 @@ def _is_plain_dataclass(model: Any) -> bool:
 
 
 def _convert_dataclass(members: dict[str, Any], model: Any, naming: Naming, path: str) -> Any:
-    fields, hints, values = dataclasses.fields(model), _type_hints(model), {}
+    fields, hints, values = dataclasses.fields(model), type_hints(model), {}
     for field in fields:
         if (member := naming(field.name)) in members:
             values[field.name] = convert(members[member], hints[field.name], naming, f"{path}.{member}")
@@ -107,7 +107,7 @@ def _convert_dataclass(members: dict[str, Any], model: Any, naming: Naming, path
 
 
 @functools.cache
-def _type_hints(model: Any) -> dict[str, Any]:
+def type_hints(model: Any) -> dict[str, Any]:
     return get_type_hints(model, localns={model.__name__: model}, include_extras=True)
 
 

@@ -5,75 +5,85 @@ using System.Text.Json.Serialization.Metadata;
 namespace KvStore.Client.Internal.Values;
 
 /// <summary>
-/// Finds the JSON contract of a type. System.Text.Json ignores fields by default, so it writes a tuple, or any other
-/// type that has only fields, as <c>{}</c>. A type that contains such a type therefore gets a contract that writes the
-/// fields of those types. All other types keep the contract of the given options. Thread-safe.
+/// Finds the JSON contracts of a type. By default, System.Text.Json silently drops fields, members without a public
+/// setter and the members of derived types. A type that can suffer from that gets contracts that prevent it. All other
+/// types keep the contract of the given options, and with it the generated fast path. Thread-safe.
 /// </summary>
-internal sealed class JsonContracts(JsonSerializerOptions options)
+internal sealed class JsonContracts
 {
-    private readonly ConcurrentDictionary<Type, JsonTypeInfo?> _contracts = new();
-    private readonly JsonSerializerOptions _withFields = WithFields(options);
-    private JsonContracts? _forReading;
+    private readonly ConcurrentDictionary<Type, ValueContract?> _contracts = new();
+    private readonly JsonSerializerOptions _original;
+    private readonly JsonSerializerOptions _writing;
+    private readonly JsonSerializerOptions _readingOriginal;
 
-    /// <summary>
-    /// The contracts that also read the durations of other SDKs. Writes do not use them, because a further converter
-    /// disables the generated fast path.
-    /// </summary>
-    public JsonContracts ForReading => _forReading ??= new JsonContracts(WithDurations(options));
+    /// <summary>The options for reading, from those that restore every member to the original ones.</summary>
+    private readonly JsonSerializerOptions[] _reading;
+
+    public JsonContracts(JsonSerializerOptions options)
+    {
+        _original = options;
+        _writing = WithFields(options, DerivedTypeGuard.AddTo);
+
+        // Only reads get the converter, because it disables the fast path. That of the application takes precedence.
+        _readingOriginal = new JsonSerializerOptions(options) { Converters = { new DurationConverter() } };
+        _readingOriginal.MakeReadOnly();
+        _reading =
+        [
+            WithFields(_readingOriginal, HiddenSetters.AddTo), WithFields(_readingOriginal, static _ => { }),
+            _readingOriginal,
+        ];
+    }
 
     /// <summary>Returns null if the options have no metadata for the type.</summary>
-    public JsonTypeInfo? Find(Type type) =>
+    public ValueContract? Find(Type type) =>
         _contracts.GetOrAdd(type, static (missing, self) => self.Choose(missing), this);
 
-    /// <summary>The first converter of a type applies, so that of the application takes precedence.</summary>
-    private static JsonSerializerOptions WithDurations(JsonSerializerOptions original)
+    private static JsonSerializerOptions WithFields(JsonSerializerOptions original, Action<JsonTypeInfo> modify)
     {
-        var copy = new JsonSerializerOptions(original) { Converters = { new DurationConverter() } };
+        var copy = new JsonSerializerOptions(original)
+        {
+            IncludeFields = true,
+            TypeInfoResolver =
+                original.TypeInfoResolver?.WithAddedModifier(info => AdaptFields(info, original))
+                    .WithAddedModifier(modify),
+        };
         copy.MakeReadOnly();
         return copy;
     }
 
-    private static JsonSerializerOptions WithFields(JsonSerializerOptions original)
+    /// <summary>Stored values may lack the fields that the original options omit, and a delegate is not data.</summary>
+    private static void AdaptFields(JsonTypeInfo info, JsonSerializerOptions original)
     {
-        var copy = new JsonSerializerOptions(original) { IncludeFields = true };
-        copy.TypeInfoResolver = original.TypeInfoResolver?.WithAddedModifier(info => OmitFields(info, original));
-        copy.MakeReadOnly();
-        return copy;
+        if (info.Kind != JsonTypeInfoKind.Object) return;
+
+        var known = original.GetTypeInfo(info.Type).Properties.Select(member => member.Name);
+        foreach (var field in info.Properties.ExceptBy(known, member => member.Name))
+        {
+            field.IsRequired = false;
+            if (typeof(Delegate).IsAssignableFrom(field.PropertyType)) field.Get = null;
+        }
     }
 
-    /// <summary>
-    /// Stops a type that has properties from writing the fields that the original options omit. These fields are still
-    /// read, because release 0.5.0 has stored them.
-    /// </summary>
-    private static void OmitFields(JsonTypeInfo info, JsonSerializerOptions original)
+    private ValueContract? Choose(Type type)
     {
-        if (info.Kind != JsonTypeInfoKind.Object
-            || original.GetTypeInfo(info.Type).Properties is not { Count: > 0 } written)
-            return;
-        foreach (var field in info.Properties.ExceptBy(written.Select(member => member.Name), member => member.Name))
-            (field.ShouldSerialize, field.IsRequired) = (static (_, _) => false, false);
+        if (!_original.TryGetTypeInfo(type, out var original)) return null;
+
+        try
+        {
+            var survey = new TypeSurvey(type, _original, _writing);
+            return new ValueContract(survey.NeedsOwnContract ? _writing.GetTypeInfo(type) : original,
+                survey.DoubtfulMembers.Count > 0 ? _reading : [_readingOriginal])
+            {
+                DoubtfulMembers = survey.DoubtfulMembers, Refusal = survey.Refusal,
+            };
+        }
+        catch (Exception e) when (e is InvalidOperationException or NotSupportedException)
+        {
+            // For example, a field has the JSON name of a property. The stored values of the type remain readable.
+            return new ValueContract(original, [_readingOriginal])
+            {
+                Refusal = $"Its public fields cannot be stored. {e.Message} Mark the field with [JsonIgnore].",
+            };
+        }
     }
-
-    private JsonTypeInfo? Choose(Type type) =>
-        (NeedsFields(type, visited: []) ? _withFields : options).TryGetTypeInfo(type, out var info) ? info : null;
-
-    private bool NeedsFields(Type type, HashSet<Type> visited)
-    {
-        type = Nullable.GetUnderlyingType(type) ?? type;
-        if (!visited.Add(type) || !options.TryGetTypeInfo(type, out var info)) return false;
-        if (info is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0 }
-            && _withFields.GetTypeInfo(type).Properties.Count > 0)
-            return true;
-        var derived = info.PolymorphismOptions?.DerivedTypes.Select(each => each.DerivedType) ?? [];
-        return ContentsOf(info).Concat(derived).Any(each => NeedsFields(each, visited));
-    }
-
-    private static IEnumerable<Type> ContentsOf(JsonTypeInfo info) => info.Kind switch
-    {
-        JsonTypeInfoKind.None => [],
-        JsonTypeInfoKind.Object => info.Properties
-            .Where(property => property is { Get: not null, CustomConverter: null })
-            .Select(property => property.PropertyType),
-        _ => info.Type.GetElementType() is { } element ? [element] : info.Type.GenericTypeArguments,
-    };
 }
