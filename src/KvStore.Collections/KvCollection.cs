@@ -12,7 +12,8 @@ namespace KvStore.Collections;
 /// <remarks>
 /// <para>
 /// A record is stored under <c>KvKey.Of(name, primaryKey…)</c>, where any client can read, watch and write it. Only a
-/// collection with the client-side indexes of release 0.5.0 must not be written directly.
+/// collection with the client-side indexes of release 0.5.0 must not be written directly. A call that finds a record
+/// under any other key of the prefix throws <see cref="KvPreconditionFailedException"/>.
 /// </para>
 /// <para>
 /// Each call is strictly serializable. The overloads with a transaction or a snapshot need one of the collection's
@@ -27,6 +28,7 @@ public sealed class KvCollection<T> where T : class
     private readonly CollectionWriter<T> _writer;
     private readonly ServerIndexes<T> _server;
     private readonly IndexBuilder<T> _builder;
+    private readonly ForeignKeys<T> _foreignKeys;
     /// <summary>The tenant to which queries are restricted, or null.</summary>
     private readonly string? _tenant;
 
@@ -55,19 +57,23 @@ public sealed class KvCollection<T> where T : class
         _reader = new CollectionReader<T>(keys, schema);
         _writer = new CollectionWriter<T>(keys, schema);
         _builder = new IndexBuilder<T>(keys, schema);
+        _foreignKeys = new ForeignKeys<T>(keys, schema);
     }
 
     /// <summary>Returns the record with a primary key, or null if there is none.</summary>
     public ValueTask<T?> GetAsync(KvKeyPart[] primaryKey, CancellationToken cancellationToken = default) =>
-        _keys.GetValueAsync<T>(_schema.KeyOf(primaryKey), cancellationToken);
+        ConfirmAsync(_keys.GetValueAsync<T>(_schema.KeyOf(primaryKey), cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="GetAsync(KvKeyPart[], CancellationToken)"/>
     public async ValueTask<T?> GetAsync(IKvReader reader, KvKeyPart[] primaryKey,
         CancellationToken cancellationToken = default)
     {
         reader = await _keys.JoinAsync(reader, cancellationToken).ConfigureAwait(false);
-        return await reader.GetAsync(_schema.KeyOf(primaryKey), cancellationToken).ConfigureAwait(false) is { } entry
-            ? _schema.Deserialize(entry) : null;
+        if (await reader.GetAsync(_schema.KeyOf(primaryKey), cancellationToken).ConfigureAwait(false) is { } entry)
+            return _schema.Deserialize(entry);
+
+        await _foreignKeys.CheckAsync(cancellationToken).ConfigureAwait(false);
+        return null;
     }
 
     /// <summary>Stores a record, and replaces any record with the same primary key.</summary>
@@ -110,7 +116,7 @@ public sealed class KvCollection<T> where T : class
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(edit);
-        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckAsync(cancellationToken).ConfigureAwait(false);
         NotNull(transaction).ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
         return await _writer.EditAsync(transaction, primaryKey, edit, cancellationToken).ConfigureAwait(false);
     }
@@ -156,12 +162,12 @@ public sealed class KvCollection<T> where T : class
     /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
     public Task<long> CountAsync(KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
-        _server.CountAsync(null, _schema.Declared(index), _tenant, query ?? new(), cancellationToken);
+        CountRecordsAsync(null, _schema.Declared(index), query ?? new(), cancellationToken);
 
     /// <inheritdoc cref="CountAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)"/>
     public Task<long> CountAsync(IKvTransactionContext transaction, KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
-        _server.CountAsync(NotNull(transaction), _schema.Declared(index), _tenant, query ?? new(), cancellationToken);
+        CountRecordsAsync(NotNull(transaction), _schema.Declared(index), query ?? new(), cancellationToken);
 
     /// <summary>Reads a page of records by their primary key.</summary>
     /// <exception cref="KvInvalidArgumentException">The query or its cursor is invalid.</exception>
@@ -224,6 +230,39 @@ public sealed class KvCollection<T> where T : class
     /// <param name="tenant">The tenant.</param>
     internal KvCollection<T> ViewOf(IKvOperations keys, string tenant) => new(keys, _schema, _server, tenant);
 
+    private async ValueTask CheckAsync(CancellationToken cancellationToken)
+    {
+        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await _foreignKeys.CheckAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>A record that seems to be missing may be stored under another key.</summary>
+    private async ValueTask<T?> ConfirmAsync(ValueTask<T?> read, CancellationToken cancellationToken)
+    {
+        var record = await read.ConfigureAwait(false);
+        if (record is null) await _foreignKeys.CheckAsync(cancellationToken).ConfigureAwait(false);
+        return record;
+    }
+
+    private async Task<long> CountRecordsAsync(IKvTransactionContext? transaction, KvIndex<T> index,
+        KvCollectionQuery query, CancellationToken cancellationToken)
+    {
+        var count = await _server.CountAsync(transaction, index, _tenant, query, cancellationToken)
+            .ConfigureAwait(false);
+        if (count == 0 || !await _foreignKeys.AnyAsync(cancellationToken).ConfigureAwait(false)) return count;
+
+        // Only the pages of the index show whether the count includes a foreign key, and they refuse it.
+        string? cursor = null;
+        do
+        {
+            var page = await ReadPageAsync(transaction, index, query.LargestPageAt(cursor), cancellationToken)
+                .ConfigureAwait(false);
+            cursor = page.NextCursor;
+        }
+        while (cursor is not null);
+        return count;
+    }
+
     private async Task DropAsync(string name, CancellationToken cancellationToken)
     {
         // While a client-side index is being replaced, both have the name, and the declaration shows which is meant.
@@ -237,7 +276,7 @@ public sealed class KvCollection<T> where T : class
     private async Task StoreAsync(IKvTransactionContext? transaction, T record, ExistingRecord existing,
         CancellationToken cancellationToken)
     {
-        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckAsync(cancellationToken).ConfigureAwait(false);
         await ReportDuplicateAsync(_writer.StoreAsync(transaction, record, existing, cancellationToken))
             .ConfigureAwait(false);
         transaction?.ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
@@ -246,7 +285,7 @@ public sealed class KvCollection<T> where T : class
     private async Task<bool> RemoveAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,
         CancellationToken cancellationToken)
     {
-        await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckAsync(cancellationToken).ConfigureAwait(false);
         return await _writer.DeleteAsync(transaction, primaryKey, cancellationToken).ConfigureAwait(false);
     }
 

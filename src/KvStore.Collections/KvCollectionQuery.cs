@@ -43,6 +43,12 @@ public sealed class KvCollectionQuery
     /// </summary>
     public string? Cursor { get; init; }
 
+    internal KvCollectionQuery LargestPageAt(string? cursor) => new()
+    {
+        Equal = Equal, From = From, After = After, Through = Through, Before = Before, StartsWith = StartsWith,
+        Size = 1000, Cursor = cursor,
+    };
+
     internal KvIndexQuery ToIndexQuery(IndexedField[] fields, string? tenant)
     {
         var equal = Equal.Select(ToStored);

@@ -35,6 +35,41 @@ public sealed class IndexedCollectionTests(OneNode node)
         Assert.True(await issues.DeleteAsync([1]));
     }
 
+    [Theory]
+    [InlineData("issues/7")]
+    [InlineData("issues/s:7#")]
+    public async Task ARecordUnderAForeignKeyIsRefusedByEveryCall(string key)
+    {
+        var used = await BuildAsync(BySlug);
+        await used.PutAsync(new(1, "hang"));
+        await _client.PutAsync(key, """{"id":7,"short/name":"crash"}""");
+        var fresh = Collection(_client, BySlug);
+
+        Func<Task>[] calls =
+        [
+            () => used.FindAsync(BySlug, ["crash"]), () => used.ListAsync(), () => used.CountAsync(BySlug),
+            async () => await fresh.GetAsync([7]), () => fresh.PutAsync(new(7)), () => fresh.DeleteAsync([7]),
+            () => fresh.EditAsync([7], issue => issue),
+        ];
+        foreach (var call in calls)
+            Assert.Contains($"'{key}'", (await Assert.ThrowsAsync<KvPreconditionFailedException>(call)).Message);
+
+        await _client.DeleteAsync(key);
+        Assert.Null(await fresh.GetAsync([7]));
+    }
+
+    [Fact]
+    public async Task OtherDataMayShareThePrefixOfACollection()
+    {
+        await _client.PutAsync("issues/statistics-2020", """{"open":3}""");
+        var issues = await BuildAsync(BySlug);
+
+        await issues.PutAsync(new(1, "hang"));
+
+        Assert.Null(await issues.GetAsync([2]));
+        Assert.Equal(1, await issues.CountAsync(BySlug));
+    }
+
     [Fact]
     public async Task AnEditKeepsUndeclaredFieldsAndTheIndexes()
     {

@@ -12,7 +12,7 @@ internal sealed class CollectionReader<T>(IKvOperations keys, Schema<T> schema) 
         ReadAsync(reader, [query.PrefixIn(schema.Records).Range], async state =>
         {
             var page = await query.ScanAsync(state, schema.Records, cancellationToken).ConfigureAwait(false);
-            return new([.. page.Items.Select(schema.Deserialize)], page.NextCursor);
+            return new([.. page.Items.Select(schema.RecordOf)], page.NextCursor);
         }, cancellationToken);
 
     /// <param name="reader">The transaction or snapshot, or null to take a snapshot.</param>
@@ -65,7 +65,7 @@ internal sealed class CollectionReader<T>(IKvOperations keys, Schema<T> schema) 
         return new([.. page.Items.Zip(records, Verify)], page.NextCursor);
 
         T Verify(KvEntry entry, KvEntry? stored) =>
-            stored is { } found && schema.Deserialize(found) is var record
+            stored is { } found && schema.RecordOf(found) is var record
                 && schema.EntryOf(index, found.Key, record) == entry.Key
                 ? record
                 : throw new KvPreconditionFailedException(

@@ -78,6 +78,16 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 
     public T Deserialize(KvEntry entry) => keys.Deserialize<T>(entry).Value;
 
+    /// <summary>Deserializes an entry that a scan or an index has found under the collection's prefix.</summary>
+    /// <exception cref="KvPreconditionFailedException">The key is not that of the record.</exception>
+    public T RecordOf(KvEntry entry)
+    {
+        if (!KvKey.TryParse(entry.Key, out _)) throw ForeignKey(entry.Key);
+
+        var record = Deserialize(entry);
+        return KeyOf(PrimaryKeyOf(record)) == entry.Key ? record : throw ForeignKey(entry.Key);
+    }
+
     public KvKeyPart[] PrimaryKeyOf(T record)
     {
         try
@@ -186,6 +196,11 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
         }
         return [.. ClientIndexes.Where(index => StateOf(index, catalog) is IndexState.Building or IndexState.Ready)];
     }
+
+    public KvPreconditionFailedException ForeignKey(KvBytes key) => new(
+        $"The key '{key}' is not a record of the collection '{name}', because it is not the tuple key of its value's "
+        + "primary key. Move such keys to another prefix. If they were imported, delete them, and import them with "
+        + $"the types of the primary key, as in --key '{name}/{{id:integer}}'. See the upgrade steps of 0.10.0.");
 
     public KvUniqueViolationException DuplicateKey(KvKeyPart[] values) =>
         new($"The collection '{name}' already has a record with the primary key {Show(values)}.", null, values);

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using KvStore.Client;
 using KvStore.Client.Indexes;
@@ -68,7 +69,10 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
             _ => throw new KvInvalidArgumentException(
                 $"{schema.Describe(index.Name)} cannot be read in a snapshot. Query it directly or in a transaction."),
         }).ConfigureAwait(false);
-        return new([.. page.Items.Select(schema.Deserialize)], page.NextCursor);
+
+        var tenantBytes = tenant is null ? 0 : Encoding.UTF8.GetByteCount($"{schema.TenantPrefix}{tenant}/");
+        var records = page.Items.Select(entry => schema.RecordOf(entry with { Key = entry.Key.Memory[tenantBytes..] }));
+        return new([.. records], page.NextCursor);
     }
 
     /// <summary>Counts in a transaction, or on its own if the transaction is null.</summary>
