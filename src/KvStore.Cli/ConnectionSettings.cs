@@ -13,9 +13,6 @@ internal sealed class ConnectionSettings(string text)
     /// <summary>The text as it was given, which may contain a password.</summary>
     public string Text => text;
 
-    /// <summary>The key prefix of the connection string, or an empty string.</summary>
-    public string Prefix => ToOptions().Prefix;
-
     /// <summary>The connection string's <c>ConnectTimeout</c>, or null if it sets none.</summary>
     public TimeSpan? ConnectTimeout =>
         text.Contains(nameof(ConnectTimeout), StringComparison.OrdinalIgnoreCase) ? ToOptions().ConnectTimeout : null;

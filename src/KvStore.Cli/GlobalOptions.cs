@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using KvStore.Cli.Commands;
 using KvStore.Cli.Interactive;
 using KvStore.Cli.Output;
 using KvStore.Client;
@@ -158,7 +157,7 @@ internal sealed class GlobalOptions
             parsed.GetValue(Output), parsed.GetValue(Keys))
         {
             Connections = connections, Connection = connection, HasDefaultEndpoints = chosenEndpoints is null,
-            Prefix = CommandGroup.Of(parsed.CommandResult) is { UsesKeyPrefix: true } ? settings.Prefix : "",
+            Prefix = ConnectionPrefix.For(parsed.CommandResult.Command, settings.Prefix),
         };
 
         Password PasswordOf(string name)

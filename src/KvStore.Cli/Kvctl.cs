@@ -102,7 +102,7 @@ internal static class Kvctl
         globals.AddTo(root);
         var builder = new CommandBuilder(globals, console, connections);
 
-        var group = new CommandGroup(root, "Read and write keys") { UsesKeyPrefix = true };
+        var group = new CommandGroup(root, "Read and write keys");
         group.Add(GetCommand.Build(builder));
         group.Add(PutCommand.Build(builder));
         group.Add(DeleteCommand.Build(builder));
@@ -125,7 +125,7 @@ internal static class Kvctl
         group.Add(ChangeFeedCommand.Build(builder));
         group.Add(EtcdCommand.Build(builder));
 
-        group = new CommandGroup(root, "Coordinate applications") { UsesKeyPrefix = true };
+        group = new CommandGroup(root, "Coordinate applications");
         group.Add(LeaseCommand.Build(builder));
         group.Add(LockCommand.Build(builder));
         group.Add(LocksCommand.Build(builder));

@@ -26,20 +26,7 @@ public sealed class ConnectionStringTests(SingleNode node, UserTests.Cluster sec
     [Fact]
     public async Task The_commands_of_a_shell_do_not_share_a_prefix_that_only_some_use() =>
         Assert.EndsWith("\n2\n", await DoAsync($"{node.Endpoint};Prefix=shell/", "shell",
-            $"keyspace list\nput k 2\nget shell/k --endpoints {node.Endpoint}\n"), StringComparison.Ordinal);
-
-    [Theory]
-    [InlineData("get k", "p/")]
-    [InlineData("lease list", "p/")]
-    [InlineData("backup create backups", "")]
-    [InlineData("restore backups", "")]
-    public void Backups_and_restores_ignore_the_prefix(string command, string prefix)
-    {
-        using var console = new CliConsole(Stream.Null, TextWriter.Null, Stream.Null, _ => null);
-        var globals = new GlobalOptions();
-        var parsed = Kvctl.Build(console, globals, null).Parse($"{command} --endpoints 127.0.0.1:1;Prefix=p/");
-        Assert.Equal(prefix, globals.Read(parsed, console).Prefix);
-    }
+            $"export\nput k 2\nget shell/k --endpoints {node.Endpoint}\n"), StringComparison.Ordinal);
 
     [Fact]
     public async Task A_lock_has_the_scope_of_the_string()

@@ -69,8 +69,10 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task The_answer_of_an_etcd_is_taken()
     {
         var import = await ImportAsync(EtcdAnswer + "\n" + EtcdAnswer);
-        Assert.Equal((0, "2\n"), (import.ExitCode, import.Output));
+        Assert.Equal((0, "1\n"), (import.ExitCode, import.Output));
         Assert.Contains("1 of the keys had a lease", import.Error, StringComparison.Ordinal);
+
+        await CliRun.OfAsync(["import", "--leased-keys", "permanent"], node.Endpoint, EtcdAnswer);
         Assert.Equal("""{"key":"e/1","value":"one"}""" + "\n" + """{"key":"e/2","value":""}""" + "\n",
             await ExportAsync("e/"));
     }
@@ -133,6 +135,10 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("""{"key":"b","flags":0,"value":"true"}""", "line 2: the value is not the base64 of a text")]
     [InlineData("""{"key":"b","event":"delete","value":"1"}""", "line 2: only the event 'put' can be imported")]
     [InlineData("""{"key":"b","value":"1","ttl":5}""", "line 2: unknown field 'ttl'")]
+    [InlineData("""{"key":"b","value":"1","expires":"2030-01-01T00:00:00"}""", "line 2: expires is not a time")]
+    [InlineData("""{"index":"i","prefix":"b/","fields":[{"type":"7"}]}""", "line 2: '7' is not a type")]
+    [InlineData("""{"index":"i","prefix":"b/","fields":[],"unique":1}""", "line 2: unique is neither true nor")]
+    [InlineData("""{"index":"i","prefix":"b/","fields":[]}""", "line 2: the index 'i' was not created", 2)]
     [InlineData("""{"key":"b","value":"1","value":"2"}""", "line 2: the field 'value' appears twice")]
     [InlineData("""{"key":"b","value":"1","value_base64":"Mg=="}""", "line 2: the object has both value and")]
     [InlineData("""{"key":"Yg==","create_revision":2,"value":"MQ=="}""", "'create_revision' suggests an entry")]
@@ -176,7 +182,7 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal(text, await ExportAsync("long/"));
         var etcd = EtcdAnswer.Replace("b25l", Convert.ToBase64String(Encoding.ASCII.GetBytes(value)),
             StringComparison.Ordinal);
-        Assert.Equal("2\n", (await ImportAsync(etcd)).Output);
+        Assert.Equal("1\n", (await ImportAsync(etcd)).Output);
         Assert.StartsWith($$"""{"key":"e/1","value":"{{value}}"}""", await ExportAsync("e/"), StringComparison.Ordinal);
     }
 

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using KvStore.Cli.Exchange;
 using KvStore.Cli.Output;
+using KvStore.Client;
 
 namespace KvStore.Cli.Tests;
 
@@ -149,6 +150,12 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
     [InlineData("id\né\n", "--key {id} --encoding ascii", "0xc3 is not valid in us-ascii")]
     [InlineData("id,a\n1,\"open\n2,b\n", "--key {id}", "line 2: a quote is misplaced or not closed")]
     [InlineData("id,a\n1,\"a\\\"b\\\"c\"\n", "--key {id}", "line 2: a quote is misplaced or not closed")]
+    [InlineData("id\ta\n7\tC:\\\\new\n", "--key {id}", "repeat the import with --escape backslash")]
+    [InlineData("id\ta\n7\ttwo\\nlines\n", "--key {id}", "repeat the import with --escape backslash")]
+    [InlineData("id,a\n7,\\N\n", "--key {id}", "repeat the import with --escape backslash")]
+    [InlineData("id\nx\n", "--key u/{id:integer}", "line 2: the field 'id' is 'x', which does not have the type")]
+    [InlineData("", "--key u/{a:text}/{b:text}", "is not a tuple key", 2)]
+    [InlineData("", "--key u{a:text}", "is not a tuple key", 2)]
     [InlineData("id,a\n,Total\n", "--key {id}", "line 2: the record has no key, because its field 'id' is empty")]
     [InlineData("id;a\n1;1,5\n", "--key {id} --type a:number", "line 2: column 'a' has '1,5', which is not a number")]
     [InlineData("id;a\n1;1.500\n", "--key {id} --type a:number --decimal-comma", "without thousands separators")]
@@ -207,9 +214,6 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
     [InlineData(",id\n0,7\n", "--key {id}", """{"column1":"0","id":"7"}""", "stored as the field 'column1'")]
     [InlineData("\"\",\"a\"\n\"7\",1\n", "--key {column1} --type column1:integer", """{"column1":7,"a":"1"}""",
         "column 1 has no name")]
-    [InlineData("id\ta\n7\tC:\\\\new\n", "--key {id}", """{"id":"7","a":"C:\\\\new"}""", "with --escape backslash")]
-    [InlineData("id\ta\n7\ttwo\\nlines\n", "--key {id}", """{"id":"7","a":"two\\nlines"}""", "with --escape backslash")]
-    [InlineData("id,a\n7,\\N\n", "--key {id}", """{"id":"7","a":"\\N"}""", "with --escape backslash")]
     [InlineData("id,a\n7,ë\n", "--key {id} --encoding cp1252", """{"id":"7","a":"Ã«"}""", "seems to be UTF-8")]
     [InlineData("id,a\n7,x\nSource: CRM,\n", "--key {id}", """{"id":"7","a":"x"}""", "If it is a note")]
     [InlineData("a,7\n7,a\n", "--key {a} --header-line 1", """{"a":"7","7":"a"}""", "in another order")]
@@ -234,20 +238,40 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
             await ScanAsync());
     }
 
-    [Fact]
-    public async Task A_row_that_looks_like_a_sum_is_reported()
+    [Theory]
+    [InlineData("", 1, 2)]
+    [InlineData(" --on-total skip", 0, 2)]
+    [InlineData(" --on-total import", 0, 3)]
+    public async Task A_row_that_looks_like_a_sum_is_imported_only_on_request(string option, int code, int records)
     {
-        var run = await ImportAsync("id,amount\nTotal Ltd,1\nb,2\nTotal,3\n", "--key {id}");
-        Assert.Equal((0, "3\n"), (run.ExitCode, run.Output));
-        Assert.StartsWith("kvctl: line 4 starts with 'Total'", run.Error, StringComparison.Ordinal);
+        var run = await ImportAsync("id,amount\nTotal Ltd,1\nb,2\nTotal,3\n", "--key {id}" + option);
+
+        Assert.Equal((code, records), (run.ExitCode, (await ScanAsync()).Count('\n')));
+        Assert.Equal(records == 2, run.Error.Contains("line 4", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Many_notes_do_not_silence_the_warning_about_a_sum()
+    public async Task Fields_with_types_give_the_keys_of_a_collection()
     {
-        var notes = string.Concat(Enumerable.Range(0, 20).Select(number => $"Note {number},\n"));
-        var run = await ImportAsync($"id,amount\n{notes}Total,3\n", "--key {id}");
-        Assert.Contains("line 22 starts with 'Total'", run.Error, StringComparison.Ordinal);
+        var id = Guid.NewGuid();
+        var time = new DateTimeOffset(2026, 3, 1, 9, 30, 0, TimeSpan.FromHours(1));
+        var key = KvKey.Of("users", "a #/b", -7, ulong.MaxValue, 19.9m, 1.5, true, id, time, new DateOnly(2026, 3, 1));
+        const string Template = "t/{t}/users/{a:text}{b:integer}{c:integer}{d:decimal}{e:double}{f:boolean}{g:uuid}"
+            + "{h:time}{i:date}";
+        string[] inputs =
+        [
+            $"t,a,b,c,d,e,f,g,h,i\nx,a #/b,-007,{ulong.MaxValue},19.90,1.5,true,{id},{time:O},2026-03-01\n",
+            $$"""
+            {"t":"x","a":"a #/b","b":-7,"c":{{ulong.MaxValue}},"d":19.9,"e":15e-1,"f":true,"g":"{{id}}",
+             "h":"2026-03-01T08:30:00Z","i":"2026-03-01"}
+            """,
+        ];
+
+        foreach (var input in inputs)
+        {
+            Assert.Equal("", (await ImportAsync(input, $"--key {Template}")).Error);
+            Assert.StartsWith($"t/x/{key}\t", await ScanAsync(), StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
@@ -10,17 +9,7 @@ internal sealed partial class CommandGroup(RootCommand root, string heading)
 {
     private static readonly ConditionalWeakTable<Command, CommandGroup> Groups = [];
 
-    /// <summary>
-    /// Whether the commands see keys and locks as an application does, under the prefix of the connection string.
-    /// Backups and administration always cover the whole cluster.
-    /// </summary>
-    public bool UsesKeyPrefix { get; init; }
-
     private string Heading => heading;
-
-    /// <summary>Returns the group of a command or of its parent, or null if it has none.</summary>
-    public static CommandGroup? Of(CommandResult result) => Groups.TryGetValue(result.Command, out var group) ? group
-        : result.Parent is CommandResult parent ? Of(parent) : null;
 
     public void Add(Command command)
     {

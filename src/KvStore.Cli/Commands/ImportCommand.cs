@@ -12,11 +12,17 @@ internal static class ImportCommand
     private const string Does = """
         Imports JSON records, CSV, or the output of kvctl export, etcdctl get -w json or consul kv export.
         Prints the number of keys. Other keys are not changed, and a failed import can be repeated.
+        The indexes of an export are created after its keys. Expired keys and keys with a lease are left out.
         The input may be compressed with gzip. Entries without a keyspace go to --keyspace.
         """;
 
     private sealed record Options(string? File, Encoding? Encoding, RecordFormat? Records, DuplicatePolicy? Duplicates,
-        bool IsDryRun);
+        bool IsDryRun)
+    {
+        public required LifetimeCheck Lifetimes { get; init; }
+
+        public bool SkipsIndexes { get; init; }
+    }
 
     public static Command Build(CommandBuilder builder)
     {
@@ -36,6 +42,18 @@ internal static class ImportCommand
                 + "key template, and otherwise last, with a warning only among the first 524,288 keys",
             HelpName = "stop|first|last",
         };
+        var leasedKeys = new Option<LeasedKeyPolicy>("--leased-keys")
+        {
+            Description = "Leases are not copied, so skip the keys that had one, or import them as keys that never "
+                + "expire. Default: skip",
+            HelpName = "skip|permanent",
+        };
+        var reviveExpired = new Option<bool>("--revive-expired")
+        {
+            Description = "Count the TTL of each exported key from the import instead of keeping its deadline, which "
+                + "revives the keys that have expired since the export",
+        };
+        var noIndexes = new Option<bool>("--no-indexes") { Description = "Do not create the indexes of an export" };
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "Check the whole input, its sizes and its keyspaces, and show its first entries, without "
@@ -46,18 +64,22 @@ internal static class ImportCommand
         command.Add(file);
         command.Add(encoding);
         var records = new RecordOptions(command);
-        command.Add(duplicates);
-        command.Add(dryRun);
+        foreach (var option in (Option[])[duplicates, leasedKeys, reviveExpired, noIndexes, dryRun])
+            command.Add(option);
         return builder.Runs(command, (parsed, context, token) =>
         {
             var format = records.Read(parsed);
             var policy = format is null ? parsed.GetValue(duplicates)
                 : parsed.GetValue(duplicates) ?? DuplicatePolicy.Stop;
+            var ttlStart = parsed.GetValue(reviveExpired) ? TtlStart.Import : TtlStart.Export;
             var options = new Options(parsed.GetValue(file), EncodingNames.Find(parsed.GetValue(encoding) ?? "utf-8"),
-                format, policy, parsed.GetValue(dryRun));
+                format, policy, parsed.GetValue(dryRun))
+            {
+                Lifetimes = new(parsed.GetValue(leasedKeys), ttlStart, Ambient.Time),
+                SkipsIndexes = parsed.GetValue(noIndexes),
+            };
             var credentials = context.Credentials with { Key = records.ReadKeyFile(parsed) ?? context.Credentials.Key };
-            return RunAsync(options, context with { Credentials = credentials, Prefix = context.Connection.Prefix },
-                token);
+            return RunAsync(options, context with { Credentials = credentials }, token);
         });
     }
 
@@ -75,9 +97,15 @@ internal static class ImportCommand
         {
             Encoding = options.Encoding,
         };
-        var entries = AdmitAsync(input, duplicates, reporter, cancellationToken);
-        var count = await (options.IsDryRun ? new DryRun(context, reporter).CheckAsync(entries, cancellationToken)
-            : WriteAsync(entries, context, reporter, cancellationToken));
+
+        List<EntryLine> indexes = [];
+        var entries = AdmitAsync(input, duplicates, indexes.Add, reporter, cancellationToken);
+        var count = await (options.IsDryRun
+            ? new DryRun(context, reporter, options.Lifetimes).CheckAsync(entries, cancellationToken)
+            : WriteAsync(entries, options.SkipsIndexes ? [] : indexes, options.Lifetimes, context, reporter,
+                cancellationToken));
+
+        options.Lifetimes.Report(reporter.WriteLine);
         reporter.Clear();
         context.Print(new CommandOutput
         {
@@ -102,23 +130,26 @@ internal static class ImportCommand
     }
 
     private static async IAsyncEnumerable<EntryLine> AdmitAsync(ImportInput input, DuplicateCheck duplicates,
-        ImportReporter reporter, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Action<EntryLine> addIndex, ImportReporter reporter,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var records = 0L;
         await foreach (var entry in input.ReadAsync(cancellationToken))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (duplicates.Admit(entry, ++records)) yield return entry;
+            if (entry.Index is not null) addIndex(entry);
+            else if (duplicates.Admit(entry, ++records)) yield return entry;
             reporter.Report(records);
         }
         duplicates.Finish();
     }
 
-    private static async Task<long> WriteAsync(IAsyncEnumerable<EntryLine> entries, CommandContext context,
-        ImportReporter reporter, CancellationToken cancellationToken)
+    /// <param name="indexes">The lines with indexes, which are complete when the entries have been read.</param>
+    private static async Task<long> WriteAsync(IAsyncEnumerable<EntryLine> entries, List<EntryLine> indexes,
+        LifetimeCheck lifetimes, CommandContext context, ImportReporter reporter, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);
-        var writer = new ImportWriter(client, context.Keyspace);
+        var writer = new ImportWriter(client, context.Keyspace, lifetimes);
         try
         {
             try
@@ -131,15 +162,16 @@ internal static class ImportCommand
                 // Entries that precede an invalid line are still written.
                 await writer.FlushAsync(cancellationToken);
             }
+
+            foreach (var line in indexes)
+                await IndexTransfer.CreateAsync(client.Keyspace(line.Keyspace ?? context.Keyspace), line.Index!,
+                    line.Line, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or IOException or OperationCanceledException)
         {
             reporter.WriteLine($"{writer.Written} keys were written before the import failed");
             throw;
         }
-        if (writer.HadLease > 0)
-            reporter.WriteLine(
-                $"{writer.HadLease} of the keys had a lease; they were imported without it and will not expire");
         if (writer.HadFlags > 0)
             reporter.WriteLine($"{writer.HadFlags} of the keys had Consul flags; they were imported without them");
         return writer.Written;

@@ -14,8 +14,9 @@ internal sealed class RecordOptions
     private readonly Option<string[]> _key = new("--key")
     {
         Description = "Store each JSON object or CSV row as a JSON value under this key, such as 'users/{id}' or "
-            + "'orders/{customer.id}/{number}'. Write a brace itself as {{ or }}. A value that names an existing file "
-            + "is the private key of --cert",
+            + "'orders/{customer.id}/{number}'. For the tuple keys of a collection, give each field of the primary "
+            + $"key a type, as in 'users/{{id:integer}}': {TupleElements.TypeNames}. Write a brace itself as {{{{ or "
+            + "}}. A value that names an existing file is the private key of --cert",
         HelpName = "TEMPLATE",
     };
 
@@ -41,8 +42,16 @@ internal sealed class RecordOptions
     private readonly Option<CsvEscape?> _escape = new("--escape")
     {
         Description = "How CSV cells protect delimiters and line breaks. backslash reads the text format of "
-            + @"PostgreSQL's COPY, with \N as null. none keeps all quotes and backslashes as text. Default: quotes",
+            + @"PostgreSQL's COPY, with \N as null. none keeps all quotes and backslashes as text. Default: quotes, "
+            + "but stop at a cell that may have backslash escapes",
         HelpName = "quotes|backslash|none",
+    };
+
+    private readonly Option<TotalRowPolicy> _totalRows = new("--on-total")
+    {
+        Description = "If a CSV row starts with a label such as Total or Sum: stop, skip the row, or import it as a "
+            + "record. Default: stop",
+        HelpName = "stop|skip|import",
     };
 
     private readonly Option<string?> _null = new("--null")
@@ -62,7 +71,8 @@ internal sealed class RecordOptions
 
     public RecordOptions(Command command)
     {
-        Option[] options = [_key, _types, _delimiter, _headerLine, _escape, _null, _decimalComma, _extendedJson];
+        Option[] options =
+            [_key, _types, _delimiter, _headerLine, _escape, _totalRows, _null, _decimalComma, _extendedJson];
         foreach (var option in options) command.Add(option);
     }
 
@@ -77,6 +87,7 @@ internal sealed class RecordOptions
             parsed.GetValue(_null), parsed.GetValue(_decimalComma))
         {
             Escape = parsed.GetValue(_escape), HeaderLine = parsed.GetValue(_headerLine),
+            TotalRows = parsed.GetValue(_totalRows),
         };
         if (csv.HeaderLine < 1) throw Usage($"--header-line is {csv.HeaderLine}; it must be at least 1");
         if (csv is { Escape: CsvEscape.Backslash, Delimiter: '\\' })

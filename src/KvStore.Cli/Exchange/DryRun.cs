@@ -11,7 +11,7 @@ namespace KvStore.Cli.Exchange;
 /// keyspace gets only a warning, because people check a file before they create its keyspace. A file can be checked
 /// without a cluster or credentials, so the cluster is asked only about entries that a default cluster would refuse.
 /// </summary>
-internal sealed class DryRun(CommandContext context, ImportReporter reporter)
+internal sealed class DryRun(CommandContext context, ImportReporter reporter, LifetimeCheck lifetimes)
 {
     internal const int KeyBytesMax = 4096, DefaultValueBytesMax = 1536 << 10, OrdinaryValueBytesMax = 3 << 20,
         EtcdBytesMax = 10 << 20;
@@ -34,6 +34,7 @@ internal sealed class DryRun(CommandContext context, ImportReporter reporter)
         var (count, refused) = (0L, 0L);
         await foreach (var entry in entries.WithCancellation(cancellationToken))
         {
+            if (lifetimes.Admit(entry) is null) continue;
             if (++count <= EntriesShown)
                 reporter.WriteLine(
                     Excerpt.Of($"{context.Show(entry.Key)} = {Printers.Show(entry.Value.Memory)}", lengthMax: 1000));

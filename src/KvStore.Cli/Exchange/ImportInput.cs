@@ -152,8 +152,8 @@ internal sealed class ImportInput(Stream input, KeyEncoding keys, RecordFormat? 
                 ? throw new CommandException(ExitCode.Usage, "--extended-json applies to JSON, but the input is CSV")
                 : new CsvRecordReader(records.Key, records.Csv, inform).ReadAsync(text, cancellationToken);
         if (records is { Csv.AreDefault: false } && start is not [])
-            throw new CommandException(ExitCode.Usage,
-                "--type, --null, --decimal-comma, --escape and --header-line apply to CSV, but the input is JSON");
+            throw new CommandException(ExitCode.Usage, "--type, --null, --decimal-comma, --escape, --on-total and "
+                + "--header-line apply to CSV, but the input is JSON");
         return new ImportReader(text.AsStream(), keys, records).ReadAsync(cancellationToken);
     }
 }

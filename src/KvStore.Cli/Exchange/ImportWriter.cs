@@ -7,7 +7,8 @@ namespace KvStore.Cli.Exchange;
 /// key appears twice.
 /// </summary>
 /// <param name="defaultKeyspace">The keyspace of the entries that name none.</param>
-internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
+/// <param name="lifetimes">Leaves out the entries that must not be written.</param>
+internal sealed class ImportWriter(IKvClient client, string defaultKeyspace, LifetimeCheck lifetimes)
 {
     private const int EntriesMax = 4096;
     private const long BytesMax = 4 << 20;
@@ -17,9 +18,6 @@ internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
 
     /// <summary>The number of keys that are known to have been written.</summary>
     public long Written { get; private set; }
-
-    /// <summary>The number of written keys that had a lease in the source.</summary>
-    public long HadLease { get; private set; }
 
     /// <summary>The number of written keys that had Consul flags.</summary>
     public long HadFlags { get; private set; }
@@ -35,7 +33,8 @@ internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
     /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        EntryLine[] entries = [.. _waiting.Values];
+        // The TTLs are computed last, because the input may have paused while the entries were waiting.
+        EntryLine[] entries = [.. Admit(_waiting.Values)];
         _waiting.Clear();
         _waitingBytes = 0;
         try
@@ -60,6 +59,12 @@ internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
 
     private static CommandException Failed(EntryLine entry, KvException cause) =>
         new(ExitCodes.Of(cause), $"line {entry.Line}: {cause.Message}");
+
+    private IEnumerable<EntryLine> Admit(IEnumerable<EntryLine> entries)
+    {
+        foreach (var entry in entries)
+            if (lifetimes.Admit(entry) is { } admitted) yield return admitted;
+    }
 
     private string KeyspaceOf(EntryLine entry) => entry.Keyspace ?? defaultKeyspace;
 
@@ -89,7 +94,6 @@ internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
         foreach (var entry in written)
         {
             Written++;
-            if (entry.Lease is not null) HadLease++;
             if (entry.HadFlags) HadFlags++;
         }
     }

@@ -5,13 +5,14 @@ using System.Text.RegularExpressions;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// A text such as <c>users/{id}</c>, which gives each record its key. A doubled brace stands for itself.
+/// A text such as <c>users/{id}</c>, which gives each record its key. A doubled brace stands for itself. A field
+/// with a type, as in <c>users/{id:integer}</c>, becomes an element of a tuple key.
 /// </summary>
 internal sealed partial class KeyTemplate
 {
     private const int NamesShownMax = 20;
 
-    private readonly List<(string Text, bool IsField)> _parts = [];
+    private readonly List<Piece> _parts = [];
 
     /// <exception cref="CommandException">The template is malformed, or names no field.</exception>
     public KeyTemplate(string text)
@@ -21,13 +22,16 @@ internal sealed partial class KeyTemplate
             _parts.Add(match.Value switch
             {
                 "{" or "}" => throw Invalid($"has a '{match.Value}' that does not enclose the name of a field"),
-                "{{" or "}}" => (match.Value[..1], false),
-                ['{', .. var name, '}'] => (name, true),
-                var literal => (literal, false),
+                "{{" or "}}" => new Piece(match.Value[..1], IsField: false),
+                ['{', .. var name, '}'] => FieldPiece(name),
+                var literal => new Piece(literal, IsField: false),
             });
         }
         Fields = [.. _parts.Where(part => part.IsField).Select(part => part.Text)];
         if (Fields.Count == 0) throw Invalid("names no field, so all records would have the same key");
+        if (!IsPlainOrTuple())
+            throw new CommandException(ExitCode.Usage, $"--key '{text}' is not a tuple key. Its fields with a type "
+                + "must come last, after a slash and with nothing between them, as in 'orders/{user:text}{id:integer}'");
 
         CommandException Invalid(string cause) =>
             new(ExitCode.Usage, $"--key '{text}' {cause}. Expected a template such as 'users/{{id}}'");
@@ -49,8 +53,30 @@ internal sealed partial class KeyTemplate
         using var json = JsonDocument.Parse(record);
         if (json.RootElement.ValueKind != JsonValueKind.Object) throw new FormatException("expected a JSON object");
         var key = new StringBuilder();
-        foreach (var (text, isField) in _parts) key.Append(isField ? TextOf(json.RootElement, text) : text);
+        foreach (var part in _parts) key.Append(part.IsField ? ValueOf(json.RootElement, part) : part.Text);
         return new EntryLine(line, null, key.ToString(), record, null, 0);
+    }
+
+    private static Piece FieldPiece(string name) =>
+        name.LastIndexOf(':') is > 0 and var colon && TupleElements.IsType(name[(colon + 1)..])
+            ? new Piece(name[..colon], IsField: true, Type: name[(colon + 1)..]) : new Piece(name, IsField: true);
+
+    private bool IsPlainOrTuple()
+    {
+        var first = _parts.FindIndex(part => part.Type is not null);
+        if (first < 0) return true;
+
+        var followsName = first == 0 || _parts[first - 1] is { IsField: false, Text: [.., '/'] };
+        return followsName && _parts.Skip(first).All(part => part.Type is not null);
+    }
+
+    private static string ValueOf(JsonElement record, Piece field)
+    {
+        var text = TextOf(record, field.Text);
+        if (field.Type is null) return text;
+
+        return TupleElements.Encode(text, field.Type) ?? throw new FormatException(
+            $"the field '{field.Text}' is '{Excerpt.Of(text)}', which does not have the type {field.Type} of --key");
     }
 
     private static string TextOf(JsonElement record, string name) => Find(record, name) switch
@@ -90,4 +116,8 @@ internal sealed partial class KeyTemplate
 
     [GeneratedRegex(@"\{\{|\}\}|\{[^{}]+\}|[^{}]+|[{}]")]
     private static partial Regex Part();
+
+    /// <param name="Text">Literal text, or the name of a field.</param>
+    /// <param name="Type">The type of an element of a tuple key, or null for plain text.</param>
+    private readonly record struct Piece(string Text, bool IsField, string? Type = null);
 }

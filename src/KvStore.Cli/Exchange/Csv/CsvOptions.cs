@@ -8,12 +8,17 @@ namespace KvStore.Cli.Exchange.Csv;
 internal sealed record CsvOptions(char? Delimiter, IReadOnlyDictionary<string, ColumnType> Types, string? Null,
     bool HasDecimalComma)
 {
-    /// <summary>Null reads quotes, and warns about a cell that may have backslash escapes.</summary>
+    /// <summary>Null reads quotes, and refuses a cell that may have backslash escapes.</summary>
     public CsvEscape? Escape { get; init; }
 
     /// <summary>The line number of the header, from 1, or null to search for it.</summary>
     public int? HeaderLine { get; init; }
 
-    public bool AreDefault =>
-        this is { Delimiter: null, Types.Count: 0, Null: null, HasDecimalComma: false, Escape: null, HeaderLine: null };
+    public TotalRowPolicy TotalRows { get; init; }
+
+    public bool AreDefault => this is
+    {
+        Delimiter: null, Types.Count: 0, Null: null, HasDecimalComma: false, Escape: null, HeaderLine: null,
+        TotalRows: TotalRowPolicy.Stop,
+    };
 }

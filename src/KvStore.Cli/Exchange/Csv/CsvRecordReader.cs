@@ -15,17 +15,16 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
     /// </summary>
     private const string Undecodable = "\uFFFF";
 
-    private const int SuspectsReportedMax = 10;
+    private const int NotesReportedMax = 10;
 
     public static readonly Encoding Decoding = Encoding.GetEncoding(Encoding.UTF8.CodePage,
         EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Undecodable));
 
     private readonly CsvEscape _escape = options.Escape ?? CsvEscape.Quotes;
     private readonly HashSet<int> _reportedUnnamedColumns = [];
-    private readonly Dictionary<string, int> _suspectsByKind = [];
     private CellConverter _cells = new(options);
     private long _records;
-    private bool _hasReportedEscapes;
+    private int _notes;
 
     public static bool IsUndecodable(string text) => text.Contains(Undecodable, StringComparison.Ordinal);
 
@@ -115,7 +114,12 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
                     + $"{header.Line} if the row is a record");
             inform($"line {line} {Reordered}, and is imported as a record");
         }
-        ReportEscapes(row, header.Delimiter, line);
+        if (options.TotalRows == TotalRowPolicy.Skip && RowDecoration.MayBeTotal(row))
+        {
+            inform($"line {line} is a sum of other rows, and is skipped");
+            return null;
+        }
+        RefuseEscapes(row, header.Delimiter, line);
         if (Array.Exists(row, cell => IsUndecodable(cell.Text))) throw Bad(line, CompactJson.NotUtf8);
         if (names.Skip(row.Length).Any(name => name.Length > 0) || !row.Skip(names.Length).All(cell => cell.IsBlank))
             throw Bad(line, $"the row has {row.Length} {(row.Length == 1 ? "cell" : "cells")}, but the header has "
@@ -125,6 +129,7 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
         try
         {
             var entry = key.EntryOf(RecordOf(row, header), line);
+            RefuseTotal(row, line);
             ReportSuspect(row, header, line);
             _records++;
             return entry;
@@ -140,30 +145,34 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
         if (_records == 0 && options.HeaderLine is null && key.Fields.All(row.Select(CsvHeader.NameOf).Contains))
             inform($"line {line} has the columns of --key too, and is imported as a record. If it is the header, "
                 + $"specify --header-line {line}");
-        if (RowDecoration.Suspected(row, header) is { } kind
-            && (_suspectsByKind[kind] = _suspectsByKind.GetValueOrDefault(kind) + 1) <= SuspectsReportedMax)
+        if (RowDecoration.MayBeNote(row, header) && ++_notes <= NotesReportedMax)
             inform($"line {line} starts with '{Excerpt.Of(RowDecoration.LabelOf(row))}', and is imported as a record. "
-                + $"If it is {kind}, remove it from the input and delete its key");
+                + "If it is a note, remove it from the input and delete its key");
+    }
+
+    private void RefuseTotal(CsvCell[] row, long line)
+    {
+        if (options.TotalRows == TotalRowPolicy.Stop && RowDecoration.MayBeTotal(row))
+            throw Bad(line, $"the row starts with '{RowDecoration.LabelOf(row)}', and may be a sum of other rows. "
+                + "Specify --on-total skip, or --on-total import if it is a record; see the upgrade steps of 0.10.0");
     }
 
     /// <summary>
-    /// Warns once about a cell that may have PostgreSQL's escapes. The content cannot decide, because <c>C:\new</c> is
-    /// valid in both formats.
+    /// Refuses a cell that may have PostgreSQL's escapes. The content cannot decide, because <c>C:\new</c> is valid in
+    /// both formats.
     /// </summary>
-    private void ReportEscapes(CsvCell[] row, char delimiter, long line)
+    private void RefuseEscapes(CsvCell[] row, char delimiter, long line)
     {
-        if (_hasReportedEscapes || options.Escape is not null) return;
+        if (options.Escape is not null) return;
         foreach (var cell in row)
         {
             if (!BackslashEscapes.MayBeIn(cell.Text) || cell.Text == options.Null) continue;
             // COPY uses tabs by default. With other delimiters, a quoted cell or a Windows path indicates plain CSV.
             if (delimiter != '\t' && (cell.IsQuoted || cell.Text is [_, ':', '\\', not '\\', ..])) continue;
-            _hasReportedEscapes = true;
-            inform($"line {line} has '{Excerpt.Of(cell.Text)}', and all backslashes are imported as text. If they are "
-                + "escapes, as in the default output of psql's \\copy, repeat the import with --escape backslash. "
+            throw Bad(line, $"the backslashes of '{Excerpt.Of(cell.Text)}' may be escapes, as in the default output of "
+                + @"psql's \copy. If they are, repeat the import with --escape backslash. "
                 + (cell.Text == @"\N" ? @"If only \N is special, specify --null '\N'. " : "")
-                + "Otherwise, --escape quotes turns this warning off");
-            return;
+                + "If they are text, specify --escape quotes; see the upgrade steps of 0.10.0");
         }
     }
 

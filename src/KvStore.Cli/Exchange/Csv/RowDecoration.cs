@@ -19,17 +19,17 @@ internal static partial class RowDecoration
         return RowCount().IsMatch(label) && HasOneValue(row) ? "is a count of rows" : null;
     }
 
-    /// <summary>
-    /// Describes a row that may be decoration. Such a row is not skipped, because a customer can have the name Total
-    /// too, and a record may have only its key. Returns null for any other row.
-    /// </summary>
+    /// <summary>Whether the row may be a sum of other rows. A customer can have the name Total too.</summary>
     /// <param name="row">A row that is not blank.</param>
-    public static string? Suspected(CsvCell[] row, CsvHeader header)
+    public static bool MayBeTotal(CsvCell[] row) => TotalLabel().IsMatch(LabelOf(row));
+
+    /// <summary>Whether the row may be a note. It is not skipped, because a record may have only its key.</summary>
+    /// <param name="row">A row that is not blank.</param>
+    public static bool MayBeNote(CsvCell[] row, CsvHeader header)
     {
         var label = LabelOf(row);
-        var isNote = label is ['#', ' ', ..]
+        return label is ['#', ' ', ..]
             || (header.Width > 1 && HasOneValue(row) && label.Contains(' ', StringComparison.Ordinal));
-        return TotalLabel().IsMatch(label) ? "a sum of other rows" : isNote ? "a note" : null;
     }
 
     /// <summary>Whether the row has the names of the header, in any order.</summary>

@@ -26,7 +26,7 @@ internal sealed class RowSample
             // The header itself counts as decoration.
             var isRecord = !Array.TrueForAll(row, cell => cell.IsBlank)
                 && RowDecoration.Certain(row, header, _rows.Count) is null
-                && RowDecoration.Suspected(row, header) is null;
+                && !RowDecoration.MayBeTotal(row) && !RowDecoration.MayBeNote(row, header);
             if (isRecord) _rows.Add(Array.ConvertAll(row, CsvHeader.NameOf));
         }
     }

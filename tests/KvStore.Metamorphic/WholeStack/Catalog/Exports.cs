@@ -27,7 +27,8 @@ internal sealed class Exports(StackWorld world, CatalogHistory history, IReadOnl
     private void Record(string output, long call)
     {
         var values = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => JsonElement.Parse(line)).ToDictionary(line => line.GetProperty("keyspace").GetString()!,
+            .Select(line => JsonElement.Parse(line)).Where(line => !line.TryGetProperty("index", out _))
+            .ToDictionary(line => line.GetProperty("keyspace").GetString()!,
                 line => line.GetProperty("value").GetString());
         foreach (var subject in subjects)
             history.Read(subject.KeyRegister, values.GetValueOrDefault(subject.Name), call);
