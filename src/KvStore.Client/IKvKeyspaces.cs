@@ -55,8 +55,8 @@ public interface IKvKeyspaces
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(PlaceAsync)}.");
 
     /// <summary>
-    /// Deletes a keyspace with all its keys and their history, and returns when the name can be used again. Only a
-    /// backup can bring the keys back.
+    /// Deletes a keyspace with all its keys, their history and the permissions that name it, and returns when the name
+    /// can be used again. Only a backup can bring the keys back.
     /// </summary>
     /// <param name="name">The name of a keyspace that is not built in.</param>
     /// <param name="cancellationToken">Cancels the wait. A drop that has begun continues.</param>
@@ -70,4 +70,13 @@ public interface IKvKeyspaces
     /// </summary>
     /// <exception cref="KvPreconditionFailedException">The keyspace is built in.</exception>
     Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken = default);
+
+    /// <summary>Like <see cref="DropAsync(string, CancellationToken)"/>, but can keep the permissions.</summary>
+    Task DropAsync(string name, KvKeyspaceDropOptions options, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(DropAsync)} with options.");
+
+    /// <summary>Like <see cref="DropAsync(KvKeyspaceInfo, CancellationToken)"/>, with options.</summary>
+    Task DropAsync(KvKeyspaceInfo keyspace, KvKeyspaceDropOptions options,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(DropAsync)} with options.");
 }

@@ -4,8 +4,8 @@ namespace KvStore.Client;
 public enum KvConsistency
 {
     /// <summary>
-    /// The read sees every write that was acknowledged before it began. The range's leader serves it locally while its
-    /// leader lease is valid, and otherwise after a quorum round.
+    /// The read sees every write that was acknowledged before it began. The range's leader serves it after a quorum
+    /// round, or under its leader lease if the nodes have the setting LeaseReads.
     /// </summary>
     Linearizable = 0,
     /// <summary>The read is linearizable and always uses a quorum round, so it does not depend on clocks.</summary>

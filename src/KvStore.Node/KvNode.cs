@@ -381,7 +381,7 @@ public sealed class KvNode : IDisposable
     /// Whether the node has detected clock drift beyond the configured bound, in its own clock or another node's. It
     /// then confirms every linearizable read with a quorum.
     /// </summary>
-    internal bool HasSeenWrongClock => _options.LeaseReads && !_runtime.LeaseTrust.Holds;
+    internal bool HasSeenWrongClock => _runtime.LeaseTrust.HasSeenWrongClock;
 
     internal long BackupHistoryBytesMax => _options.BackupHistoryBytesMax;
 
@@ -417,8 +417,11 @@ public sealed class KvNode : IDisposable
         Map?.Find(range) is { } known
             ? _replicas.View.Find(known.Group)?.Machine?.Owned.Find(range)?.Store.CompactRevision : null;
 
-    /// <summary>The group's current time in microseconds, or null if this node has no replica of the group.</summary>
-    internal ulong? GroupTimeOf(GroupId group) => _replicas.View.Find(group)?.GroupTimeAt(_services.Time.Now);
+    /// <summary>The group's key time in microseconds, or null if this node has no replica of the group.</summary>
+    internal ulong? KeyTimeOf(GroupId group) => _replicas.View.Find(group)?.KeyTimeAt(_services.Time.Now);
+
+    /// <inheritdoc cref="DataDirectory.IsGone"/>
+    internal bool IsDirectoryGone => _directory.IsGone;
 
     public NodeStatus Status() =>
         new(Id, ClusterId, NotReady, [.. _replicas.View.Replicas.Select(StatusOf)], _wal.Bytes);

@@ -77,8 +77,8 @@ internal static partial class NodeLogMessages
 
     [LoggerMessage(17, LogLevel.Warning,
         "Group {Group}: this node's clock advanced by at most {Ours} ms while the clock of node {Node} advanced by "
-        + "{Theirs} ms. One of the clocks was paused or drifts by more than ClockDriftMaxFraction. Until it is "
-        + "restarted, this node confirms every linearizable read with a quorum, as with LeaseReads = false")]
+        + "{Theirs} ms. One of the clocks was paused or drifts by more than ClockDriftMaxFraction, so TTLs and "
+        + "leases may be imprecise. Until it is restarted, this node ignores the setting LeaseReads")]
     public static partial void ClockWrong(ILogger logger, GroupId group, double ours, double theirs, NodeId node);
 
     [LoggerMessage(18, LogLevel.Warning, "Group {Group}: no leader for {Seconds:0.#} s")]

@@ -88,7 +88,7 @@ public sealed record NodeOptions
     /// Whether a leader serves linearizable reads under its leader lease, which relies on clocks. If false, every such
     /// read is confirmed with a quorum.
     /// </summary>
-    public bool LeaseReads { get; init; } = true;
+    public bool LeaseReads { get; init; }
     /// <summary>A group's log is checkpointed after this many bytes.</summary>
     public long CheckpointLogBytes { get; init; } = 64L << 20;
     /// <summary>

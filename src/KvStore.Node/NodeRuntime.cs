@@ -93,8 +93,7 @@ internal sealed class NodeRuntime
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest)
         {
             Syncs = Health.Syncs, RoundTrips = RoundTrips,
-            Files = new WalFileGuard(wal.Integrity.DeletedFiles, services.FileSystem, directory.Path,
-                options.WalFileCheckInterval, logger),
+            Files = new WalFileGuard(wal.Integrity.DeletedFiles, directory, options.WalFileCheckInterval, logger),
         };
         _healthMonitor =
             new HealthMonitor(options.Id, Health, WalWriter, RoundTrips, () => View.Map, services, failure, logger);

@@ -8,6 +8,9 @@ namespace KvStore.Raft;
 /// <param name="DriftPartsPerMillion">The replica's <see cref="RaftOptions.ClockDriftMax"/>.</param>
 public readonly record struct VoterPromise(uint Microseconds, uint DriftPartsPerMillion)
 {
+    /// <summary>The drift of a clock that may stop. Such a promise supports no lease.</summary>
+    public const uint UnboundedDrift = 1_000_000;
+
     private const double Million = 1e6;
 
     public TimeSpan Duration => TimeSpan.FromTicks(Microseconds * TimeSpan.TicksPerMicrosecond);

@@ -107,7 +107,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             case GroupCommand.CommandOneofCase.HoldSnapshot:
                 return SnapshotHoldCommand.Apply(ranges, command.HoldSnapshot, _groupTime, hash);
             case GroupCommand.CommandOneofCase.ExpireKeys:
-                return expiry.Expire(command.ExpireKeys, _groupTime);
+                return expiry.Expire(command.ExpireKeys, entry.KeyTime);
             case GroupCommand.CommandOneofCase.Reconcile:
                 if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserIdReuseGuard.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);
@@ -171,6 +171,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (change.Refusal is { } reason) return entry.Refuse(reason);
         var response = change.Node is { } node ? ClusterMapCodec.ToRecord(node).ToByteArray() : null;
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
+        // The grants go first, so that no reader sees them beside a map in which their name is free.
+        if (command.ConfirmDrop is { } done && _map.Find(new KeyspaceId(done.KeyspaceId)) is { } dropped
+            && dropped.Drop is { RemovesGrants: true } && changed.Find(dropped.Id) is null)
+            RemoveGrants(dropped.Name);
         Volatile.Write(ref _map, changed);
         hash.Change(StateChangeKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
         // Delete the etcd users of keyspaces that are no longer in the map. The users of a keyspace that is still being
@@ -211,6 +215,15 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         var state = _users.State;
         hash.Change(StateChangeKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
         return Changed;
+    }
+
+    private void RemoveGrants(string keyspace)
+    {
+        if (_users.IsEmpty) return;
+
+        Volatile.Write(ref _users, _users.WithoutGrantsOn(keyspace));
+        var state = _users.State;
+        hash.Change(StateChangeKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
     }
 
     private bool HasKeyspace(EtcdAuthRecord auth) => _map?.Find(new KeyspaceId(auth.KeyspaceId))?.Name == auth.Keyspace;

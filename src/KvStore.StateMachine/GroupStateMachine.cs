@@ -149,6 +149,7 @@ public sealed class GroupStateMachine
         _applied = state.AppliedIndex;
         _appliedTerm = state.AppliedTerm;
         _groupTime = state.GroupTimeUs;
+        KeyClock.Restore(state.KeyClock);
         Configuration = ConfigurationCodec.FromRecord(state.Configuration ?? new ConfigurationRecord());
     }
 
@@ -163,6 +164,7 @@ public sealed class GroupStateMachine
     /// <summary>The lease table. Only the apply worker uses it, except for <see cref="LeaseTable.Agenda"/>.</summary>
     internal LeaseTable Leases => _leases;
     internal ExpirySchedule Expiries { get; }
+    internal KeyClock KeyClock => _entry.KeyClock;
 
     internal PartPreviews Previews { get; }
     /// <summary>Only the apply worker uses it, except for <see cref="PreparedTransactionTable.Open"/>.</summary>
@@ -268,6 +270,7 @@ public sealed class GroupStateMachine
         Keyspaces.Capture(state);
         state.Indexes.AddRange(Indexes.All);
         state.Role = Role.Record;
+        state.KeyClock = KeyClock.Capture();
         state.Reconciliation = _reconciler.Capture();
         state.HandOffs = _handOffs.Capture();
         state.RetiredRanges.AddRange(_ranges.Retired.Select(id => id.Value));
@@ -281,6 +284,7 @@ public sealed class GroupStateMachine
         _groupTime = Math.Max(_groupTime, payload.GroupTime);
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
         _entry.Begin(entry, _groupTime, payload.ClusterVersion, payload.ValueBytesMax);
+        KeyClock.BeginEntry(entry.Term, _groupTime, payload.WallClock, payload.ResumedAt, _hash);
         _rangeCommands.BeginEntry();
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime, entry.Term, payload.ClusterVersion);

@@ -55,6 +55,7 @@ internal enum StateChangeKind : byte
     SnapshotHeld = 53,
     KeyDeadline = 60,
     LeaseEndsWithKeys = 61,
+    DowntimeCounted = 62,
     PartPrepared = 70,
     PartReleased = 71,
     CommitRecorded = 72,

@@ -24,7 +24,7 @@ internal static class ValueChecks
     [
         "replicas=5,replicasPerGroup=5,topology.zones={a,b,c},storage.className=encrypted,priorityClassName=high,"
             + "image.pullSecrets={pull},nodeSelector.disk=ssd,tolerations[0].operator=Exists,podAnnotations.a=b,"
-            + "settings.LeaseReads=false,backup.storage.className=slow,backup.nodeSelector.a=b,jobs.podLabels.a=b,"
+            + "settings.LeaseReads=true,backup.storage.className=slow,backup.nodeSelector.a=b,jobs.podLabels.a=b,"
             + "backup.podAnnotations.a=b,jobs.tolerations[0].operator=Exists,serviceAccounts.namespaces={values}",
         "topology.zoneLabel=,topology.regionLabel=,topology.onePerMachine=false,networkPolicy.enabled=false,"
             + "tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca,backup.location=s3://bucket/kv,"

@@ -38,7 +38,7 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         await CreateAsync("orders", "full");
         await Client.Cluster.SplitRangeAsync("m", new KvSplitOptions { Keyspace = "orders" });
         await Client.Keyspaces.SetQuotaAsync("orders", 1);
-        await Client.Keyspaces.CreateAsync("empty", new() { Sharding = KvSharding.Never, OwnLocks = true });
+        await Client.Keyspaces.CreateAsync("empty", new() { Sharding = KvSharding.Never, OwnLocks = false });
         await Client.Cluster.SpreadPrefixAsync("user/");
         await Client.Cluster.SplitRangeAsync("user/5");
         await CreateAsync("doomed", "gone");
@@ -53,7 +53,8 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
 
         Assert.Equal(await DescribeAsync(Client), await DescribeAsync(target.Client));
         Assert.Equal(["full=full"], await ReadAsync(target.Client, "orders"));
-        Assert.Equal("empty", (await target.Client.Cluster.MapAsync()).Keyspaces.Single(each => each.OwnLocks).Name);
+        var sharing = (await target.Client.Cluster.MapAsync()).Keyspaces.Where(each => !each.OwnLocks);
+        Assert.Equal("empty", sharing.Single(each => each.Created is not null).Name);
 
         static async Task<List<string>> DescribeAsync(KvClient client)
         {

@@ -32,7 +32,20 @@ public sealed class KeyspaceCommandTests(SingleNode node) : IClassFixture<Single
         Assert.Equal("orders never 1 0 0  ok", await ListedAsync("orders"));
     }
 
+    [Fact]
+    public async Task A_keyspace_shares_its_locks_only_on_request()
+    {
+        await SucceedAsync("keyspace create staging");
+        await SucceedAsync("keyspace create staging --if-not-exists --own-locks");
+
+        await SucceedAsync("keyspace create legacy --shared-locks");
+        await SucceedAsync("keyspace create legacy --if-not-exists");
+        var refused = await RunAsync("keyspace create legacy --if-not-exists --own-locks");
+        Assert.Contains("shares its locks", refused.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
+    [InlineData("create both --own-locks --shared-locks", 2, "cannot be combined")]
     [InlineData("create default", 1, "already exists")]
     [InlineData("create default --if-not-exists", 1, "another sharding mode")]
     [InlineData("create Orders", 2, "name is invalid")]

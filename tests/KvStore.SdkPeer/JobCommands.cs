@@ -10,8 +10,11 @@ internal sealed class JobCommands(Connection connection)
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(Connection.LongTtl);
 
-    public Task CreateKeyspaceWithOwnLocksAsync(string name) =>
-        connection.Client.Keyspaces.CreateAsync(name, new() { OwnLocks = true });
+    public Task CreateKeyspaceWithSharedLocksAsync(string name) =>
+        connection.Client.Keyspaces.CreateAsync(name, new() { OwnLocks = false });
+
+    public Task DropKeyspaceKeepingGrantsAsync(string name) =>
+        connection.Client.Keyspaces.DropAsync(name, options: new() { KeepGrants = true });
 
     public async Task WorkWithoutAwaitingAsync(string queue, int deliveries)
     {

@@ -9,8 +9,8 @@ import {
   readResult, type Commit, type CommitJson, type CommitResult, type Integer, type Update,
 } from "./operations.js";
 import type {
-  CallOptions, ClientOptions, Expiry, FenceOptions, IncrementOptions, KeyspaceOptions, PageOptions, PutOptions, Range,
-  ReadOptions, ScanOptions, WatchOptions, WriteOptions,
+  CallOptions, ClientOptions, DropKeyspaceOptions, Expiry, FenceOptions, IncrementOptions, KeyspaceOptions, PageOptions,
+  PutOptions, Range, ReadOptions, ScanOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
@@ -264,10 +264,11 @@ export class Client implements AsyncDisposable {
     });
   }
 
-  /** Deletes a keyspace with all its keys. Only a backup can bring them back. */
-  async dropKeyspace(name: string, { signal }: CallOptions = {}): Promise<void> {
+  /** Deletes a keyspace with all its keys and the permissions that name it. Only a backup can bring the keys back. */
+  async dropKeyspace(name: string, { keepGrants, signal }: DropKeyspaceOptions = {}): Promise<void> {
     const path = `keyspaces/${segment(name)}/drop`;
-    await this.#transport.json({ operation: "keyspace.drop", method: "POST", path, isWrite: true, signal });
+    const body = keepGrants ? { keepGrants } : undefined;
+    await this.#transport.json({ operation: "keyspace.drop", method: "POST", path, body, isWrite: true, signal });
   }
 
   #write(operation: string, method: string, key: Bytes, options: PutOptions, body?: Call["body"]): Call {

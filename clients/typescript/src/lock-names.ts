@@ -53,7 +53,7 @@ export class LockNames {
   #warnOfSharing(): void {
     if (this.#scope !== undefined) return;
     this.#warn(`Keyspace ${this.#transport.keyspaceName} shares its lock names with other keyspaces, so locks, `
-      + "elections and jobs of the same name block each other. To separate them, create the keyspace with ownLocks or "
+      + "elections and jobs of the same name block each other. To separate them, use a new keyspace or "
       + "set LockScope=Keyspace. To keep sharing them, set LockScope=Cluster.");
   }
 

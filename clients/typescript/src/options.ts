@@ -160,6 +160,11 @@ export interface KeyspaceOptions extends CallOptions {
   sharding?: "anywhere" | "prefix" | "never";
   /** The limit for the size of all keys and values. */
   quotaBytes?: number;
-  /** Separates the locks, elections and jobs from those of other keyspaces, whatever a client's `lockScope` is. */
+  /** With `false`, the keyspace shares its locks, elections and jobs with `default`. Otherwise it has its own. */
   ownLocks?: boolean;
+}
+
+export interface DropKeyspaceOptions extends CallOptions {
+  /** Keeps the permissions that name the keyspace, which then apply to a later keyspace of that name. */
+  keepGrants?: boolean;
 }

@@ -341,7 +341,8 @@ function coordinationCommands(client: () => Client, held: Map<string, Watch | Le
 function jobCommands(client: () => Client, held: Map<string, Watch | Lease | Lock | Job>) {
   const [stop, ttlMs] = [new AbortController(), ms(longTtl)];
   return {
-    create_keyspace_with_own_locks: (name: string) => client().createKeyspace(name, { ownLocks: true }),
+    create_keyspace_with_shared_locks: (name: string) => client().createKeyspace(name, { ownLocks: false }),
+    drop_keyspace_keeping_grants: (name: string) => client().dropKeyspace(name, { keepGrants: true }),
     work_without_awaiting: (queue: string, deliveries: number) => client().queue(queue).work(job => {
       if (--deliveries === 0) stop.abort();
       void job.complete(async tx => {

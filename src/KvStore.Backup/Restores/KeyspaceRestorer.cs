@@ -45,8 +45,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
             var existing = map.Keyspaces.FirstOrDefault(other => other.Name == name);
             if (existing is { IsEtcd: false } && options.IsEtcd)
                 notices.Warn($"the keyspace '{name}' was not created with --etcd, so the etcd API cannot serve it");
-            if (existing is { OwnLocks: false } && options.OwnLocks)
-                notices.Warn($"the keyspace '{name}' was not created with --own-locks, so it shares its locks");
+            if (existing is not null && existing.OwnLocks != options.OwnLocks)
+                notices.Warn($"the keyspace '{name}' keeps its lock scope, which differs from the backup's");
             if (existing is not null && existing.Sharding != options.Sharding)
             {
                 notices.Warn($"the keyspace '{name}' keeps its sharding mode, which differs from the backup's");

@@ -44,8 +44,12 @@ internal static class KeyspaceCommand
         };
         var ownLocks = new Option<bool>("--own-locks")
         {
-            Description = "Separate the locks, elections and jobs from those of other keyspaces. It cannot be changed "
-                + "later",
+            Description = "Separate the locks, elections and jobs from those of other keyspaces, which is the default. "
+                + "With --if-not-exists, fail if the keyspace shares them",
+        };
+        var sharedLocks = new Option<bool>("--shared-locks")
+        {
+            Description = "Share the locks, elections and jobs with the keyspace default. It cannot be changed later",
         };
         var ifNotExists = new Option<bool>("--if-not-exists")
         {
@@ -53,17 +57,20 @@ internal static class KeyspaceCommand
         };
         var command = CommandBuilder.New("create",
             "Creates an empty keyspace. Other commands use it with --keyspace NAME.",
-            "kvctl keyspace create orders --own-locks");
+            "kvctl keyspace create orders");
         command.Add(name);
         command.Add(sharding);
         command.Add(quota);
         command.Add(etcd);
         command.Add(ownLocks);
+        command.Add(sharedLocks);
         command.Add(ifNotExists);
         command.Validators.Add(result =>
         {
             if (result.GetValue(etcd) && result.GetValue(sharding) is not (null or "never"))
                 result.AddError("--etcd cannot be combined with --sharding, because an etcd keyspace is never sharded");
+            if (result.GetValue(ownLocks) && result.GetValue(sharedLocks))
+                result.AddError("--own-locks cannot be combined with --shared-locks");
         });
         return builder.Runs(command, async (parsed, context, token) =>
         {
@@ -72,8 +79,10 @@ internal static class KeyspaceCommand
                 Sharding = ParseSharding(parsed.GetValue(sharding) ?? Modes[0].Name),
                 QuotaBytes = ParseQuota(parsed.GetValue(quota) ?? NoQuota, quota.Name),
                 IfNotExists = parsed.GetValue(ifNotExists), IsEtcd = parsed.GetValue(etcd),
-                OwnLocks = parsed.GetValue(ownLocks),
             };
+            if (parsed.GetValue(ownLocks) || parsed.GetValue(sharedLocks))
+                options = options with { OwnLocks = parsed.GetValue(ownLocks) };
+
             await using var client = await context.ConnectAsync(token);
             context.Print(Describe(
                 await client.Keyspaces.CreateAsync(parsed.GetValue(name)!, options, token)));
@@ -151,19 +160,25 @@ internal static class KeyspaceCommand
     {
         var name = new Argument<string>("NAME") { Description = "The keyspace" };
         var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation" };
+        var keepGrants = new Option<bool>("--keep-grants")
+        {
+            Description = "Keep the permissions that name the keyspace, which then apply to a later one of that name",
+        };
         var command = CommandBuilder.New("drop",
-            "Deletes a keyspace with all its keys, and waits until that is complete. Only a backup can bring the keys "
-            + "back. Roles keep their permissions for the name.", "kvctl keyspace drop orders --yes");
+            "Deletes a keyspace with all its keys and the permissions that name it, and waits until that is complete. "
+            + "Only a backup can bring the keys back.", "kvctl keyspace drop orders --yes");
         command.Add(name);
         command.Add(yes);
+        command.Add(keepGrants);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             await using var client = await context.ConnectAsync(token);
             var wanted = parsed.GetValue(name)!;
-            if (parsed.GetValue(yes)) await client.Keyspaces.DropAsync(wanted, token);
+            var options = new KvKeyspaceDropOptions { KeepGrants = parsed.GetValue(keepGrants) };
+            if (parsed.GetValue(yes)) await client.Keyspaces.DropAsync(wanted, options, token);
             else
                 await client.Keyspaces
-                    .DropAsync(await ConfirmAsync(client, wanted, context.Console, token), token);
+                    .DropAsync(await ConfirmAsync(client, wanted, context.Console, token), options, token);
             context.Print(CommandOutput.One(("keyspace", wanted), ("state", "dropped")));
             return ExitCode.Ok;
         });

@@ -17,7 +17,7 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
         var request = new CreateKeyspaceRequest
         {
             Name = name, QuotaBytes = ToWire(options.QuotaBytes), IfNotExists = options.IfNotExists,
-            RequestId = NewRequestId(), Etcd = options.IsEtcd, OwnLocks = options.OwnLocks,
+            RequestId = NewRequestId(), Etcd = options.IsEtcd,
             Sharding = options.Sharding switch
             {
                 _ when options.IsEtcd => Sharding.Never,
@@ -27,7 +27,8 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
                 _ => throw new ArgumentOutOfRangeException(nameof(options), "The sharding mode is not defined."),
             },
         };
-        if (options.OwnLocks)
+        if (options.RequestedOwnLocks is { } ownsLocks) request.OwnLocks = ownsLocks;
+        if (request.OwnLocks)
             await client.RequireAsync(ClusterFeature.OwnLocks, client.Options.Timeout, cancellationToken)
                 .ConfigureAwait(false);
         var created = await CallAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
@@ -65,16 +66,29 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
                 .ConfigureAwait(false));
     }
 
-    public Task DropAsync(string name, CancellationToken cancellationToken = default)
+    public Task DropAsync(string name, CancellationToken cancellationToken = default) =>
+        DropAsync(name, new KvKeyspaceDropOptions(), cancellationToken);
+
+    public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken = default) =>
+        DropAsync(keyspace, new KvKeyspaceDropOptions(), cancellationToken);
+
+    public Task DropAsync(string name, KvKeyspaceDropOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return DropAsync(new DropKeyspaceRequest { Name = name }, cancellationToken);
+        ArgumentNullException.ThrowIfNull(options);
+        return DropAsync(new DropKeyspaceRequest { Name = name, KeepGrants = options.KeepGrants }, cancellationToken);
     }
 
-    public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken = default)
+    public Task DropAsync(KvKeyspaceInfo keyspace, KvKeyspaceDropOptions options,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return DropAsync(new DropKeyspaceRequest { Name = keyspace.Name, KeyspaceId = keyspace.Id }, cancellationToken);
+        ArgumentNullException.ThrowIfNull(options);
+        var request = new DropKeyspaceRequest
+        {
+            Name = keyspace.Name, KeyspaceId = keyspace.Id, KeepGrants = options.KeepGrants,
+        };
+        return DropAsync(request, cancellationToken);
     }
 
     private async Task<IReadOnlyList<KvKeyspaceStatus>> ListAsync(ListKeyspacesRequest request,

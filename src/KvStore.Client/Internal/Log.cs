@@ -96,8 +96,8 @@ internal static partial class Log
 
     [LoggerMessage(45, LogLevel.Warning,
         "Lock {Name} is used with keyspace {Keyspace}, which shares its lock names with other keyspaces, so workers "
-        + "and recipes of the same name block each other. To separate them, create the keyspace with --own-locks or "
-        + "set LockScope=Keyspace. To keep sharing them, set LockScope=Cluster.")]
+        + "and recipes of the same name block each other. To separate them, use a new keyspace with its own locks "
+        + "or set LockScope=Keyspace. To keep sharing them, set LockScope=Cluster.")]
     public static partial void LockShared(ILogger logger, string name, string keyspace);
 
     [LoggerMessage(46, LogLevel.Warning,

@@ -6,10 +6,12 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class LeaseReadSwitch(bool leaseReads)
 {
-    private int _holds = leaseReads ? 1 : 0;
+    private int _faults;
 
-    public bool Holds => Volatile.Read(ref _holds) != 0;
+    public bool HasSeenWrongClock => Volatile.Read(ref _faults) != 0;
 
-    /// <summary>Disables lease reads. Returns true if they were enabled until this call.</summary>
-    public bool GiveUp() => Interlocked.Exchange(ref _holds, 0) != 0;
+    public bool Holds => leaseReads && !HasSeenWrongClock;
+
+    /// <summary>Records a faulty clock. Returns true for the first one.</summary>
+    public bool ReportWrongClock() => Interlocked.Exchange(ref _faults, 1) == 0;
 }

@@ -42,8 +42,7 @@ internal sealed class PromiseLimit
         Earlier = TimeSpan.FromMicroseconds(directory.Groups().Count == 0 ? 0 : stored ?? MicrosecondsMax);
         if (_configured > stored && TryWrite()) stored = _configured;
         else if (stored is null || _configured < stored) _lowerAt = now + Earlier;
-        // No leader may rely on the clock of a node whose operator does not trust it.
-        _limit = options.LeaseReads ? Math.Min(_configured, stored ?? MicrosecondsMax) : 0;
+        _limit = Math.Min(_configured, stored ?? MicrosecondsMax);
     }
 
     /// <summary>The longest promise that a replica on disk may have sent before this start.</summary>

@@ -15,7 +15,7 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
     long uncommittedBytesMax, int valueBytesMax, ProposalWindow window, Func<DateTimeOffset> wallClock,
-    Func<ClusterMap?> map)
+    Func<ClusterMap?> map, WallClockStamps? stamps)
 {
     private readonly Queue<WriteBatch> _batches = new();
     private readonly Queue<GroupProposal> _groupCommands = new();
@@ -34,6 +34,9 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     /// they keep leases alive and release key locks.
     /// </summary>
     public bool HoldsBatches { get; set; }
+
+    /// <summary>Pauses client writes like <see cref="HoldsBatches"/>, and also the Prepares of snapshots.</summary>
+    public bool AwaitsExpiry { get; set; }
 
     public void Add(WriteBatch batch) => _batches.Enqueue(batch);
 
@@ -77,7 +80,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 batch.Failed(NotProposedInTime());
                 continue;
             }
-            if (HoldsBatches) break;
+            if (HoldsBatches || AwaitsExpiry) break;
             if (batches.Count > 0 && writer.Length + batch.Commands.Bytes.Length > entryBytesMax) break;
             writer.Add(_batches.Dequeue().Commands.Bytes.Span);
             batches.Add(batch);
@@ -88,6 +91,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         if (map() is var known && known.Supports(ClusterFeature.SaturatingVersions))
             writer.AddClusterVersion(known.ClusterVersion);
         if (known.Supports(ClusterFeature.AtomicUpdates)) writer.AddValueLimit(valueBytesMax);
+        stamps?.Stamp(writer, time, now);
 
         var result = raft.Propose(writer.Finish(), now);
         foreach (var batch in batches) replica.ReleaseQueueSpace(batch);
@@ -98,6 +102,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             window.Appended(raft.UncommittedBytes, now);
             _failAppendedAt = null;
             clock.Set(time, now);
+            stamps?.Appended();
             return true;
         }
         appended.Fail(Refusal(result));
@@ -126,6 +131,12 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                     or { DecideTransaction.OwnParts.Count: > 0 })
             {
                 proposal.Completed(LogIndex.None, default, AwaitsCheckpoint());
+                continue;
+            }
+            if (AwaitsExpiry
+                && proposal.Command is { PreparePart: not null } or { DecideTransaction.OwnParts.Count: > 0 })
+            {
+                proposal.Completed(LogIndex.None, default, IsExpiringKeys());
                 continue;
             }
             named |= proposal.NamedByIndex;
@@ -237,6 +248,12 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
 
     private NodeError AwaitsCheckpoint() =>
         new(NodeErrorCode.Unavailable, $"the log of group {replica.Group} is full until a checkpoint completes")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(50),
+        };
+
+    private NodeError IsExpiringKeys() =>
+        new(NodeErrorCode.Unavailable, $"group {replica.Group} is deleting the keys that expired while it was down")
         {
             RetryAfter = TimeSpan.FromMilliseconds(50),
         };

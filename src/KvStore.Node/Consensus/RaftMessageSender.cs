@@ -11,7 +11,7 @@ namespace KvStore.Node.Consensus;
 /// travels on them.
 /// </summary>
 internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimeExchange times,
-    DriverServices services)
+    WallClockStamps wallClocks, DowntimeExpiry downtime, DriverServices services)
 {
     private readonly uint _inFlightBytesMax = (uint)services.Options.InFlightBytesMax;
 
@@ -28,6 +28,8 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             var kind = messages[i].Kind;
             var message = FrameCodec.Encode(group, messages[i]);
             times.Tell(message, kind, iteration.Now);
+            wallClocks.Tell(message, kind);
+            downtime.Tell(message);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
             (message.MemoryLevel, message.DeletableKeys) =
                 ((uint)services.Memory.Level, DeletionAdmission.KeysFor(services.Memory.FreeBytes));
@@ -39,6 +41,9 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             if (kind == MessageKind.HeartbeatResponse)
             {
                 message.PromiseUs = Math.Min(message.PromiseUs, services.PromiseLimit.MicrosecondsAt(services.Map()));
+                // No leader may rely on a clock that the operator does not trust. The duration is still sent, because
+                // the leader paces its heartbeats by it.
+                if (!services.Options.LeaseReads) message.ClockDriftPpm = VoterPromise.UnboundedDrift;
                 message.GroupsLed = (uint)services.Led.Count();
                 message.CpuPercent = (uint)Math.Ceiling(100 * replica.Utilization.Cpu);
                 message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp

@@ -18,6 +18,8 @@ internal sealed class ReplicaDriver
     private readonly RaftNode _raft;
     private readonly GroupClock _clock;
     private readonly GroupTimeExchange _times;
+    private readonly WallClockStamps _wallClocks;
+    private readonly DowntimeExpiry _downtime;
     private readonly ProposalQueue _proposals;
     private readonly ReadIndexRounds _reads;
     private readonly DriverServices _services;
@@ -45,12 +47,14 @@ internal sealed class ReplicaDriver
         _times = new GroupTimeExchange(raft, clock);
         _services = services;
         var options = services.Options;
+        _wallClocks = new WallClockStamps(replica.Id, raft, services);
         _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
             options.ValueBytesMax, new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock,
-            services.Map);
+            services.Map, replica.Group == GroupId.Meta ? null : _wallClocks);
+        _downtime = new DowntimeExpiry(replica, raft, _wallClocks, _proposals, options);
         _reads = new ReadIndexRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
-        _messages = new RaftMessageSender(replica, raft, _times, services);
+        _messages = new RaftMessageSender(replica, raft, _times, _wallClocks, _downtime, services);
         _log = new ReplicaLog(this, raft, clock, services);
         _memory = new GroupMemoryGuard(replica, raft, _followers, services);
     }
@@ -172,11 +176,14 @@ internal sealed class ReplicaDriver
             if (LogGrowthLimiter.Reduce(decoded, _raft) is not { } reduced) return;
             decoded = reduced;
         }
+        if (_downtime.TryDefer(decoded)) return;
         _raft.Step(decoded, now);
-        if (_raft.ClockFault is { } fault && _services.LeaseTrust.GiveUp())
+        if (_raft.ClockFault is { } fault && _services.LeaseTrust.ReportWrongClock())
             NodeLogMessages.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
                 fault.Theirs.TotalMilliseconds, from);
         _times.Learn(message, decoded, now);
+        _wallClocks.Learn(message, decoded.From, now);
+        _downtime.Learn(message, decoded);
         if (decoded.Term == _raft.Term) Replica.RecoveryPoint.Hear(message, now);
     }
 
@@ -331,11 +338,13 @@ internal sealed class ReplicaDriver
         NoticeRole(iteration.Now);
         RefuseOnFullDisk(iteration.Now);
         _memory.RefuseGrowth(_proposals, iteration.Now);
+        _downtime.Run(iteration.Now);
+        Replica.AwaitsExpiry = _proposals.AwaitsExpiry = _downtime.HoldsWrites;
         _leaderTasks.Run(iteration.Now);
         _renewals.MoveTo(_proposals, iteration.Now);
         _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;
-        iteration.Resume(this, _proposals.Fold(_raft, _clock, iteration.Now));
-        iteration.Resume(this, _reads.Begin(_raft, iteration.Now));
+        if (!_downtime.HoldsEntries) iteration.Resume(this, _proposals.Fold(_raft, _clock, iteration.Now));
+        if (!_downtime.HoldsReads) iteration.Resume(this, _reads.Begin(_raft, iteration.Now));
         while (_raft.HasReady)
         {
             var ready = _raft.TakeReady();
@@ -425,8 +434,8 @@ internal sealed class ReplicaDriver
         Replica.LastTerm = _raft.TermAt(Replica.Last);
         Replica.First = _raft.FirstIndex;
         Replica.GroupTimeOffset = (long)_clock.At(now) - now.Nanoseconds / 1000;
-        Replica.LeaseUntil = _raft.LeaseReadIndex(now) is not null && _raft.LeaseView is { } lease
-            ? lease.Until : default;
+        var hasLease = !_downtime.HoldsReads && _raft.LeaseReadIndex(now) is not null;
+        Replica.LeaseUntil = hasLease && _raft.LeaseView is { } lease ? lease.Until : default;
     }
 
     private NodeId NodeOf(ReplicaId member) =>

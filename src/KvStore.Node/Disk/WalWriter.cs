@@ -124,6 +124,7 @@ internal sealed class WalWriter : NodeWorker
             else WriteMeasured(_measures);
             Syncs.Synced(BytesOf(_batch), _time.Now);
             _batch.Clear();
+            Files.CheckBeforeAcknowledging();
         }
         else if (_isProbeWanted && _wal.TryProbe())
         {

@@ -28,8 +28,8 @@ internal sealed class ExpiryTasks(GroupReplica replica)
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often an idle group with expiring keys writes its current time to the Raft log. If all nodes stop, the time
-    /// since the last such entry is not counted against the TTLs.
+    /// How often an idle group with expiring keys writes its current time to the Raft log. That entry also records a
+    /// change of the wall clocks, which would otherwise count as downtime after a restart.
     /// </summary>
     private static readonly TimeSpan TimeLogInterval = TimeSpan.FromSeconds(10);
 
@@ -38,7 +38,7 @@ internal sealed class ExpiryTasks(GroupReplica replica)
 
     public void Run(RaftNode raft, ProposalQueue proposals, GroupClock clock, MonotonicTime now)
     {
-        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule, Role: var role })
+        if (raft.Role != RaftRole.Leader || replica.Machine is not { Expiries: var schedule } machine)
         {
             _keysAddedSeen = long.MaxValue;
             return;
@@ -48,7 +48,7 @@ internal sealed class ExpiryTasks(GroupReplica replica)
         var extraKeys = Math.Clamp(keysAdded - _keysAddedSeen, 0, ExtraKeysMax);
         _keysAddedSeen = keysAdded;
         // A closed group deletes nothing, but must log its time, or a restart would prolong the TTLs.
-        var isDue = !role.IsClosed && deadline <= clock.At(now);
+        var isDue = !machine.Role.IsClosed && deadline <= machine.KeyClock.At(clock.At(now));
         if (deadline != KeyTtl.Never && (isDue || clock.Alone(now) >= TimeLogInterval))
             Propose(proposals, (uint)(BatchKeys + extraKeys), now);
     }

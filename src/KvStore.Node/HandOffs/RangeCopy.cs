@@ -160,7 +160,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     {
         try
         {
-            return _reader.Read(from, SourceTime, bytesMax);
+            return _reader.Read(from, replica.KeyTimeAt(_worker.Now), bytesMax);
         }
         catch (RecordCorruptException corruption)
         {

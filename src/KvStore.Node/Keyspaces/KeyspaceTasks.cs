@@ -126,8 +126,12 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
         foreach (var keyspace in map.Keyspaces)
         {
             if (keyspace.Drop is not null || !machine.Keyspaces.Dropped.ContainsKey(keyspace.Id)) continue;
-            var drop =
-                new KeyspaceDrop { KeyspaceId = keyspace.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
+            var drop = new KeyspaceDrop
+            {
+                KeyspaceId = keyspace.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds(),
+                // The caller's choice was lost with the drop.
+                RemovesGrants = map.Supports(ClusterFeature.DroppedGrants) && !keyspace.Id.IsIndex,
+            };
             var change = new ChangeClusterMap { DropKeyspace = drop, FollowerFence = map.Role?.Fence ?? 0 };
             Send(keyspace.Id, GroupId.Meta, KeyspaceProposals.ForMap(change), now);
         }

@@ -75,7 +75,8 @@ internal sealed class LeaderTasks : ILeaderTasks
         _ranAsLeader = isLeader;
         if (now < _nextPoll) return;
         _nextPoll = now + PollInterval;
-        _driveHandOffs(_replica);
+        // A copy carries remaining TTLs, which are too long until the downtime has been counted.
+        if (!_replica.AwaitsExpiry) _driveHandOffs(_replica);
         if (_replica.Group == GroupId.Meta) _buildIndexes();
         if (_replica.Machine is { Owned: var owned } && _replica.Load.TrySample(owned, now))
             _replica.Utilization.Sample(

@@ -195,6 +195,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>The group time, in microseconds, that corresponds to a time of this node's clock.</summary>
     public ulong GroupTimeAt(MonotonicTime now) => (ulong)Math.Max(0, GroupTimeOffset + now.Nanoseconds / 1000);
 
+    /// <summary>Like <see cref="GroupTimeAt"/>, but on the clock of key deadlines, which includes downtime.</summary>
+    public ulong KeyTimeAt(MonotonicTime now) => Machine?.KeyClock.At(GroupTimeAt(now)) ?? GroupTimeAt(now);
+
+    /// <summary>Whether the replica leads, and has yet to count the group's downtime. Only its loop uses it.</summary>
+    public bool AwaitsExpiry { get; set; }
+
     public void RaiseFreshSince(MonotonicTime time)
     {
         var seen = Volatile.Read(ref _freshSince);

@@ -110,7 +110,7 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
             CreateRevision = value.Create.Value, ModRevision = value.Modified.Value, Version = value.Version,
             Lease = value.Lease,
             TtlMs = value.Deadline == 0 ? 0
-                : KeyTtl.RemainingMilliseconds(value.Deadline, replica.GroupTimeAt(time.Now)),
+                : KeyTtl.RemainingMilliseconds(value.Deadline, replica.KeyTimeAt(time.Now)),
         };
     }
 }

@@ -12,7 +12,7 @@ namespace KvStore.Node.Startup;
 internal sealed class DataDirectory : IDisposable
 {
     private readonly IFileSystem _fileSystem;
-    private readonly IDisposable _lock;
+    private IDisposable _lock;
 
     private DataDirectory(IFileSystem fileSystem, string path, IDisposable @lock, NodeIdentity identity) =>
         (_fileSystem, Path, _lock, Identity, Removed) =
@@ -29,6 +29,33 @@ internal sealed class DataDirectory : IDisposable
 
     /// <summary>Whether the node has ever been in contact with another node.</summary>
     public bool HasMetPeers => _fileSystem.FileExists($"{Path}/{PeerIdentities.FileName}");
+
+    /// <summary>Whether the path now leads to no node's directory, or to that of another node. Thread-safe.</summary>
+    /// <exception cref="IOException">The path cannot be examined.</exception>
+    public bool IsGone => !_fileSystem.FileExists($"{Path}/{NodeIdentity.FileName}") || BelongsToOtherNode();
+
+    /// <summary>Moves the lock to a copy that has taken the directory's place, and otherwise does nothing.</summary>
+    public void LockAgain()
+    {
+        if (_fileSystem.TryLock($"{Path}/LOCK") is not { } held) return;
+
+        _lock.Dispose();
+        _lock = held;
+    }
+
+    private bool BelongsToOtherNode()
+    {
+        try
+        {
+            return NodeIdentity.Read(_fileSystem, Path) is { } found
+                && !found.Incarnation.Span.SequenceEqual(Identity.Incarnation.Span);
+        }
+        catch (Exception unreadable) when (unreadable is IOException or NodeStartException)
+        {
+            // An unreadable identity proves nothing, and the scrubber reports it.
+            return false;
+        }
+    }
 
     /// <exception cref="NodeStartException">The directory is in use or belongs to another node.
     /// <see cref="BootstrapSettingsCheck"/> checks whether it belongs to another cluster.</exception>

@@ -74,7 +74,7 @@ internal static class NodeProblems
         : new(ProblemKind.ClockDrift, $"Node {node.Id} has detected clock drift.")
         {
             Evidence = "Its clock or that of a peer has paused, or has drifted by more than `ClockDriftMaxFraction`.",
-            Effect = "It confirms every linearizable read with a quorum.",
+            Effect = "TTLs and leases may be imprecise, and the node ignores `LeaseReads`.",
             Remedy = "Its log names the peer. Repair the wrong clock, and then restart the node.",
             Command = "kvctl debug bundle incident.tar.gz",
         };

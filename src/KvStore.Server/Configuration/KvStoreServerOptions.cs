@@ -295,9 +295,9 @@ public sealed record KvStoreServerOptions
     /// <summary>
     /// Whether leaders serve linearizable reads under a clock-based lease instead of asking a quorum.
     /// </summary>
-    [Setting("Lets a leader serve linearizable reads under its leader lease, which relies on bounded clock drift. "
-        + "With `false`, every such read waits for a quorum.")]
-    public bool LeaseReads { get; init; } = true;
+    [Setting("Lets a leader serve linearizable reads under its leader lease, without a round trip to a quorum. Reads "
+        + "can then be stale if a clock pauses, as in a suspended virtual machine. Set it on all nodes.")]
+    public bool LeaseReads { get; init; }
 
     /// <summary>The number of threads that run Raft.</summary>
     [Setting("The number of threads that run Raft for the node's groups. As many further threads run their "

@@ -70,12 +70,16 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
     public async Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, RequestContext context)
     {
         var confirmed = await node.Maps.ReadBrieflyAsync().ConfigureAwait(false);
+        var followerFence = FollowerFence.Of(context, node);
+        // A standby's roles follow those of its primary, which may already have grants on a successor of that name.
+        var keepsGrants = request.KeepGrants || (followerFence != 0 && confirmed.Map.Role is { CopiesUsers: true });
         var drop = new KeyspaceDrop
         {
             KeyspaceId = FindDropped(confirmed, request), RequestId = request.RequestId, UnixTimeMs = Now,
+            RemovesGrants = !keepsGrants && confirmed.Map.Supports(ClusterFeature.DroppedGrants),
         };
         var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTimeLimit.Deadline(context, time),
-            FollowerFence.Of(context, node)).ConfigureAwait(false);
+            followerFence).ConfigureAwait(false);
         if (!isDone)
             await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).AfterEffect().ConfigureAwait(false);
         return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
@@ -100,18 +104,21 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             {
                 RequestId = request.RequestId != 0
                     ? request.RequestId : (ulong)Ambient.Random.NextInt64(1, long.MaxValue),
-                UnixTimeMs = Now, OwnLocks = request.OwnLocks,
+                UnixTimeMs = Now,
             },
         };
         var map = (await node.Maps.ReadBrieflyAsync().ConfigureAwait(false)).Map;
         if (request.OwnLocks) map.Require(ClusterFeature.OwnLocks);
+        // A standby's follower copies an existing keyspace, so the default does not apply to it.
+        var followerFence = FollowerFence.Of(context, node);
+        var ownsLocksByDefault = followerFence == 0 && map.Supports(ClusterFeature.OwnLocksByDefault);
+        wanted.Origin.OwnLocks = request.HasOwnLocks ? request.OwnLocks : ownsLocksByDefault;
         wanted.UnreachableGroups.Add(
             (await _groups.FindDownAsync(map).ConfigureAwait(false)).Select(group => group.Value));
         if (request.Etcd) wanted.GroupNodes.Add(await _keyspaces.ChooseEtcdNodesAsync(map).ConfigureAwait(false));
         try
         {
-            return await _keyspaces.CreateAsync(wanted, deadline, FollowerFence.Of(context, node))
-                .ConfigureAwait(false);
+            return await _keyspaces.CreateAsync(wanted, deadline, followerFence).ConfigureAwait(false);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition && request.IfNotExists
             && ranges.Map.FindKeyspace(request.Name) is { Drop: null } existing)
@@ -119,9 +126,10 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             if (request.Etcd && !existing.IsEtcd)
                 throw new NodeException(NodeErrorCode.FailedPrecondition,
                     $"the keyspace '{request.Name}' already exists and is not an etcd keyspace, which cannot change");
-            if (request.OwnLocks && existing.Origin?.OwnLocks != true)
+            if (request.HasOwnLocks && request.OwnLocks != (existing.Origin?.OwnLocks == true))
                 throw new NodeException(NodeErrorCode.FailedPrecondition,
-                    $"the keyspace '{request.Name}' already exists and shares its locks, which cannot change");
+                    $"the keyspace '{request.Name}' already exists and "
+                    + $"{(request.OwnLocks ? "shares its locks" : "has its own locks")}, which cannot change");
             return existing.Colocation == colocation
                 ? await _keyspaces.AwaitUsableAsync(existing.Id, deadline).ConfigureAwait(false)
                 : throw new NodeException(NodeErrorCode.FailedPrecondition,

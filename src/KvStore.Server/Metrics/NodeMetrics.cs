@@ -67,7 +67,7 @@ internal sealed class NodeMetrics : IDisposable
         Gauge("kvstore_watches", () => node.Watches.Count, "Watches open on this node.");
         Gauge("kvstore_clock_wrong", () => node.HasSeenWrongClock ? 1 : 0,
             "1 if clock drift beyond the configured bound was detected since the node started. Investigate if it is 1, "
-            + "because every linearizable read then waits for a quorum.");
+            + "because TTLs and leases may be imprecise, and `LeaseReads` is ignored.");
         Gauges("kvstore_connections", () => ports.Select(port => Of(port.Value.Open, ("port", port.Key))),
             "Open connections, by port. Investigate if it approaches `kvstore_connections_max`.");
         Gauges("kvstore_connections_max", () => ports.Select(port => Of(port.Value.Max, ("port", port.Key))),

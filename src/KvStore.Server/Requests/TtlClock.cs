@@ -21,6 +21,6 @@ internal readonly struct TtlClock(KvNode node, GroupId group)
     public ulong OverdueMilliseconds(in KeyValue value) =>
         value.Deadline == 0 ? 0 : KeyTtl.OverdueMilliseconds(value.Deadline, Now());
 
-    private ulong Now() => node.GroupTimeOf(group) ?? throw new NodeException(NodeErrorCode.Unavailable,
+    private ulong Now() => node.KeyTimeOf(group) ?? throw new NodeException(NodeErrorCode.Unavailable,
         $"this node no longer has a replica of group {group}");
 }

@@ -76,7 +76,7 @@ internal sealed class SalvageBackup(SalvageOutput output, DateTimeOffset stopped
         json.WriteNumber("version", Math.Max(record.Version, 1));
         if (record.Lease != 0) json.WriteString("lease", NameOf(record.Lease));
         if ((record.Deadline | record.LeaseDeadline) is not 0 and var deadline)
-            json.WriteString("expires", stopped + Remaining(deadline, range.Group));
+            json.WriteString("expires", stopped + Remaining(deadline, range.Group) - DowntimeOf(range.Group));
         if (range.Descriptor.IsEtcd)
         {
             json.WriteNumber("mod_revision", record.Modified.Value);
@@ -114,6 +114,10 @@ internal sealed class SalvageBackup(SalvageOutput output, DateTimeOffset stopped
     /// <summary>Returns the time that was left when the node stopped.</summary>
     private static TimeSpan Remaining(ulong deadline, SalvagedGroup group) =>
         TimeSpan.FromMicroseconds((long)(deadline - Math.Min(deadline, group.State!.GroupTimeUs)));
+
+    /// <summary>The deadlines of keys are in key time, which is ahead of group time by the counted downtime.</summary>
+    private static TimeSpan DowntimeOf(SalvagedGroup group) =>
+        TimeSpan.FromMicroseconds((long)(group.State!.KeyClock?.DowntimeUs ?? 0));
 
     private void Store(string name, ulong range, long count, ReadOnlySpan<byte> text)
     {

@@ -1,6 +1,5 @@
 using KvStore.Node;
 using KvStore.Node.Memory;
-using KvStore.Node.Startup;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
 using KvStore.Server.Connections;
@@ -126,7 +125,8 @@ internal sealed class NodeStage : IDisposable
             Cache = _cache,
             FileCheckInterval = TimeSpan.FromSeconds(2),
             KeptOpenFilesMax = OpenFiles.KeptLogFilesMax(OpenFiles.Max()),
-            IdentityFile = $"{_options.DataDirectory}/{NodeIdentity.FileName}",
+            // The stores are opened before the node is assigned.
+            IsDirectoryGone = () => Node?.IsDirectoryGone == true,
             Index = new IndexBudget(indexBytes)
             {
                 DiskReserveBytes = (long)_options.DiskReserveMebibytes << 20, ReadsInBackground = true,

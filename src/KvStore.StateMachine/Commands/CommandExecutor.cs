@@ -98,7 +98,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             return refused;
         var revision = range.Revision.Next;
         var before = ttl.Keep && range.Store.TryGetNewest(key, out var state) ? state.Deadline : 0;
-        records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.Now));
+        records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.KeyTime));
         range.Advance(revision);
         return success with { Status = CommandStatus.Ok, Revision = revision };
     }
@@ -137,7 +137,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     {
         if (command.HasExpected && command.HasExpectedModRevision)
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
-        if (!Matches(range, command)) return Mismatch(range, command.Key, entry.Now);
+        if (!Matches(range, command)) return Mismatch(range, command.Key, entry.KeyTime);
         if (command.HasValue)
             return Put(range, command.Key, command.Value, command.Ttl, success: new() { Succeeded = true });
         var deleted = Delete(range, command.Key);

@@ -79,7 +79,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         };
         return command.AnswerAs == 0 || result.Status != CommandStatus.Ok ? result
             : EquivalentTransaction.ResultOf(
-                (CommandKind)command.AnswerAs, result, range, records.Locks.FirstKey.Span, entry.Now);
+                (CommandKind)command.AnswerAs, result, range, records.Locks.FirstKey.Span, entry.KeyTime);
     }
 
     /// <summary>Returns the coordinator's part with records, or null if any of its parts cannot commit.</summary>

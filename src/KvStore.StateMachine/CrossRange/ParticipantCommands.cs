@@ -68,7 +68,7 @@ internal sealed class ParticipantCommands(RangeTable ranges, PreparedTransaction
         if (!parts.HasRoomFor(part)) return Full;
         // Delete overdue keys before locking. A key that passes from one transaction straight to the next would
         // otherwise never expire.
-        expiry.ExpireOverdue(entry.Now);
+        expiry.ExpireOverdue(entry.KeyTime);
         leases.CollectKeys();
         parts.ReleaseReservation(command.TakesOver);
         parts.Add(part);

@@ -18,6 +18,11 @@ internal sealed class EntryContext
     /// <summary>The entry's group time, in microseconds. A preview replaces it while it runs.</summary>
     public ulong Now { get; set; }
 
+    /// <summary>The entry's time on the clock of key deadlines, in microseconds.</summary>
+    public ulong KeyTime => KeyClock.At(Now);
+
+    public Expiry.KeyClock KeyClock { get; } = new();
+
     /// <summary>
     /// How a key's version overflows, which depends on the cluster version in the entry. A replica's own copy of the
     /// cluster map cannot decide this, because replicas learn of an upgrade at different entries.

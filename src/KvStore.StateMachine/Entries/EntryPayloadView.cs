@@ -12,6 +12,8 @@ internal ref struct EntryPayloadView
     public const uint GroupCommandTag = (3 << 3) | WireReader.LengthDelimited;
     public const uint ClusterVersionTag = (4 << 3) | WireReader.Varint;
     public const uint ValueBytesMaxTag = (5 << 3) | WireReader.Varint;
+    public const uint WallClockTag = (6 << 3) | WireReader.Varint;
+    public const uint ResumedAtTag = (7 << 3) | WireReader.Varint;
     public const uint UnixSecondTag = (50 << 3) | WireReader.Varint;
 
     private ReadOnlySpan<byte> _bytes;
@@ -19,6 +21,10 @@ internal ref struct EntryPayloadView
     public ulong GroupTime { get; private set; }
     /// <summary>The leader's wall clock in Unix seconds, or 0 if the entry has no timestamp.</summary>
     public ulong UnixSecond { get; private set; }
+    /// <summary>The Unix microsecond that a majority's wall clocks have not passed, or 0.</summary>
+    public ulong WallClock { get; private set; }
+    /// <summary>After downtime, the Unix microsecond that a majority's wall clocks have reached. Otherwise 0.</summary>
+    public ulong ResumedAt { get; private set; }
     /// <summary>The cluster version recorded in the entry, or 0 if it was proposed below cluster version 3.</summary>
     public uint ClusterVersion { get; private set; }
     /// <inheritdoc cref="EntryContext.ValueBytesMax"/>
@@ -43,6 +49,8 @@ internal ref struct EntryPayloadView
             if (tag == UnixSecondTag) view.UnixSecond = reader.ReadVarint();
             else if (tag == ClusterVersionTag) view.ClusterVersion = (uint)reader.ReadVarint();
             else if (tag == ValueBytesMaxTag) view.ValueBytesMax = (uint)reader.ReadVarint();
+            else if (tag == WallClockTag) view.WallClock = reader.ReadVarint();
+            else if (tag == ResumedAtTag) view.ResumedAt = reader.ReadVarint();
             else reader.Skip(tag);
         }
         view.Malformed = reader.Malformed;

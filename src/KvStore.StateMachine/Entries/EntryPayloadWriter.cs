@@ -43,6 +43,20 @@ public sealed class EntryPayloadWriter
         WriteVarint(unixSecond);
     }
 
+    /// <summary>Records the Unix microsecond that the wall clocks of a majority have not passed.</summary>
+    public void AddWallClock(ulong microseconds)
+    {
+        WriteVarint(EntryPayloadView.WallClockTag);
+        WriteVarint(microseconds);
+    }
+
+    /// <summary>Makes the entry count the downtime until a Unix microsecond that a majority has reached.</summary>
+    public void AddResumption(ulong microseconds)
+    {
+        WriteVarint(EntryPayloadView.ResumedAtTag);
+        WriteVarint(microseconds);
+    }
+
     /// <summary>Records the cluster version under which the entry is proposed.</summary>
     public void AddClusterVersion(uint version)
     {

@@ -29,6 +29,9 @@ internal sealed class ExpiryIndex
 
     public int Count => _items.Count + _deferred.Count + _indexed.Count;
 
+    /// <summary>The number of expired keys that were set aside because they are locked or indexed.</summary>
+    public int SetAsideCount => _deferred.Count + _indexed.Count;
+
     public bool HasIndexedKeysDue => _indexed.Count > 0;
 
     /// <summary>

@@ -17,6 +17,7 @@ internal sealed class ExpirySchedule
     private ulong _nextDeadline;
     private long _keysAdded;
     private long _count;
+    private long _setAsideCount;
     private bool _hasChanged = true;
 
     public ExpirySchedule(RangeTable ranges, PreparedTransactionTable parts, IndexTable indexes)
@@ -36,6 +37,9 @@ internal sealed class ExpirySchedule
 
     /// <summary>The number of keys with a TTL as of the last entry. Thread-safe.</summary>
     public long Count => Volatile.Read(ref _count);
+
+    /// <summary>The number of expired keys that remain because they are locked or indexed. Thread-safe.</summary>
+    public long SetAsideCount => Volatile.Read(ref _setAsideCount);
 
     /// <summary>Whether indexed records wait for the leader to delete them. Thread-safe.</summary>
     public bool HasIndexedKeysDue => _hasIndexedKeysDue;
@@ -101,7 +105,11 @@ internal sealed class ExpirySchedule
         if (!_hasChanged) return;
         _hasChanged = false;
         _hasIndexedKeysDue = !_indexes.IsEmpty && _ranges.All.Any(range => range.Expiries.HasIndexedKeysDue);
-        Volatile.Write(ref _count, _ranges.CountExpiring());
+
+        // The count of the keys that are set aside precedes the deadline, so that a reader never misses them in both.
+        var (count, setAside) = _ranges.CountExpiring();
+        Volatile.Write(ref _count, count);
+        Volatile.Write(ref _setAsideCount, setAside);
         Volatile.Write(ref _nextDeadline, _ranges.NextToExpire()?.Expiries.NextDeadline ?? KeyTtl.Never);
     }
 }

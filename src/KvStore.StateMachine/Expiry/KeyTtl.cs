@@ -1,7 +1,7 @@
 namespace KvStore.StateMachine.Expiry;
 
 /// <summary>
-/// Converts between a TTL in milliseconds and a deadline in group time (microseconds). A deadline is meaningful only in
+/// Converts between a TTL in milliseconds and a deadline in key time (microseconds). A deadline is meaningful only in
 /// its own group, so a key that leaves the group carries its remaining TTL. Rounding never shortens a TTL.
 /// </summary>
 public static class KeyTtl
@@ -9,7 +9,7 @@ public static class KeyTtl
     /// <summary>The longest TTL, about 285 years. It must never change, because apply checks it.</summary>
     public const ulong MillisecondsMax = 9_000_000_000_000;
 
-    /// <summary>A deadline that group time never reaches.</summary>
+    /// <summary>A deadline that key time never reaches.</summary>
     public const ulong Never = ulong.MaxValue;
 
     private const ulong MicrosecondsPerMillisecond = 1000;

@@ -18,7 +18,7 @@ internal readonly record struct TtlRequest(ulong Milliseconds, bool Keep)
 
     /// <summary>The key's deadline after the write; 0 for none.</summary>
     /// <param name="before">The key's deadline before the write; 0 for none.</param>
-    /// <param name="now">The group time of the write.</param>
+    /// <param name="now">The key time of the write.</param>
     public ulong Deadline(ulong before, ulong now) =>
         Keep && before != 0 ? before : Milliseconds == 0 ? 0 : KeyTtl.DeadlineAfter(Milliseconds, now);
 }

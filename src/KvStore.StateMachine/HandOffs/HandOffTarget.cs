@@ -46,7 +46,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var staging = _staging!;
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
         if (staging.Records.Refusal(chunk, entry.ClusterVersion) is { } reason) return entry.Refuse(reason);
-        staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.Now));
+        staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.KeyTime));
         // Discard the final state that the source sent when it closed the range if newer records have arrived since.
         // This happens only after a recovery from quorum loss.
         if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;

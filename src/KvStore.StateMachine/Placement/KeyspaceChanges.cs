@@ -146,7 +146,7 @@ internal static class KeyspaceChanges
             Drop = new KeyspaceDrop
             {
                 KeyspaceId = each.Id.Value, Name = each.Name, RequestId = wanted.RequestId,
-                UnixTimeMs = wanted.UnixTimeMs,
+                UnixTimeMs = wanted.UnixTimeMs, RemovesGrants = wanted.RemovesGrants && each == keyspace,
             },
         });
         var handOffs = map.HandOffs.Select(handOff =>

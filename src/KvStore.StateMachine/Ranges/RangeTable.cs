@@ -115,11 +115,16 @@ internal sealed class RangeTable
     /// <summary>
     /// Counts the keys with a TTL. The method avoids LINQ, because it runs after every entry that changes such a key.
     /// </summary>
-    public long CountExpiring()
+    public (long All, long SetAside) CountExpiring()
     {
-        var count = 0L;
-        foreach (var range in _ranges.Values) count += range.Expiries.Count;
-        return count;
+        var (all, setAside) = (0L, 0L);
+        foreach (var range in _ranges.Values)
+        {
+            all += range.Expiries.Count;
+            if (!range.IsClosed) setAside += range.Expiries.SetAsideCount;
+        }
+
+        return (all, setAside);
     }
 
     public bool Contains(RangeId range) => _ranges.ContainsKey(range);

@@ -19,13 +19,16 @@ internal sealed class RecordWriter(StateHasher hash, LeaseAttachments leases, Ex
     /// <param name="sub">The record's position within the revision.</param>
     /// <param name="lease">The lease to attach the key to, or 0 for none.</param>
     /// <param name="version">The key's new version, or 0 to increment the current version.</param>
-    /// <param name="deadline">The group time at which the key expires; 0 for never.</param>
+    /// <param name="deadline">The key time at which the key expires; 0 for never.</param>
     /// <param name="created">The key's create revision, or zero to derive it from the current state.</param>
     public void Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub,
         ulong lease, ulong version = 0, ulong deadline = 0, Revision created = default)
     {
+        var leaseDeadline = leases.DeadlineToRecord(lease);
+        if (leaseDeadline is not (0 or KeyTtl.Never)) leaseDeadline = entry.KeyClock.At(leaseDeadline);
+
         range.Store.Put(key, value, revision, sub, lease, out var before, version, deadline, entry.VersionOverflow,
-            leases.DeadlineToRecord(lease), created);
+            leaseDeadline, created);
         hash.Record(range.Store.Incarnation, revision, sub, key, value, lease);
         if (version != 0) hash.Change(StateChangeKind.VersionGiven, version, created.Value, 0);
         if (deadline != 0) hash.Change(StateChangeKind.KeyDeadline, deadline, 0, 0);

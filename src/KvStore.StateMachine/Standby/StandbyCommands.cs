@@ -110,7 +110,7 @@ internal sealed class StandbyCommands(RangeTable ranges, ReplacementLeases lease
         var (lease, deadline) = (LeaseAttachments.None, 0UL);
         if (record.SourceLease != 0)
             lease = leases.FindOrGrant(range.Descriptor, record.SourceLease, record.TtlMs * 1000).Value;
-        else if (record.TtlMs != 0) deadline = KeyTtl.DeadlineAfter(record.TtlMs, entry.Now);
+        else if (record.TtlMs != 0) deadline = KeyTtl.DeadlineAfter(record.TtlMs, entry.KeyTime);
         if (range.Store.TryGetNewest(key, out var state)
             && (state.Version, state.Lease, state.Deadline) == (record.Version, lease, deadline)
             && (record.CreateRevision == 0 || record.CreateRevision == state.Create.Value)

@@ -83,7 +83,7 @@ internal sealed class CompareEvaluation(TransactionReads reads, EntryContext ent
         Compare.TargetOneofCase.ModRevision =>
             IsIn(compare.Relation, state.Modified.Value.CompareTo(compare.ModRevision)),
         Compare.TargetOneofCase.Lease => IsIn(compare.Relation, state.Lease.CompareTo(compare.Lease)),
-        Compare.TargetOneofCase.Expired => state.Deadline != 0 && state.Deadline <= entry.Now,
+        Compare.TargetOneofCase.Expired => state.Deadline != 0 && state.Deadline <= entry.KeyTime,
         _ => Exists(state) == compare.Exists,
     };
 

@@ -146,7 +146,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var lease = put.KeepLease ? before.Lease : put.Lease;
         // A prepared put pins the lease that it keeps, so a series of them could keep that lease from ending.
         if (put.KeepLease && mode != RunMode.Finish) RefuseIfClosing(lease);
-        var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.Now);
+        var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.KeyTime);
         var version = put.Version != 0 ? put.Version : before.NextVersion(entry.VersionOverflow);
         staged.Add(
             new StagedWrite(put.Key.Memory,
@@ -242,7 +242,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             Key = UnsafeByteOperations.UnsafeWrap(value.Key),
             Value = keysOnly ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(value.Value),
             CreateRevision = value.Create.Value, ModRevision = value.Modified.Value, Version = value.Version,
-            Lease = value.Lease, TtlMs = KeyTtl.RemainingMilliseconds(value.Deadline, entry.Now),
+            Lease = value.Lease, TtlMs = KeyTtl.RemainingMilliseconds(value.Deadline, entry.KeyTime),
         };
     }
 }

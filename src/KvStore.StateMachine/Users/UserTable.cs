@@ -95,6 +95,23 @@ internal sealed class UserTable(UsersState state)
         return new UserTable(next);
     }
 
+    /// <summary>
+    /// Returns the next revision of the table, without the permissions that name the keyspace. The revision advances
+    /// even if there are none, so that a grant which was checked against the keyspace is checked again.
+    /// </summary>
+    public UserTable WithoutGrantsOn(string keyspace)
+    {
+        var next = new UsersState(state) { Revision = state.Revision + 1 };
+        foreach (var role in next.Roles)
+        {
+            var kept = role.Permissions.Where(permission => permission.Keyspace != keyspace).ToList();
+            role.Permissions.Clear();
+            role.Permissions.AddRange(kept);
+        }
+
+        return new UserTable(next);
+    }
+
     public UserTable WithRevocations(RevocationList list) => new(new UsersState(state) { Revocations = list });
 
     /// <summary>

@@ -21,6 +21,8 @@ internal sealed class EncryptedFile(IFile stored, string path, XtsCipher cipher,
 
     public string Path => path;
 
+    public bool IsReplaced => stored.IsReplaced;
+
     public long Length =>
         stored.Length is var bytes && bytes % BlockBytes == 0 ? bytes : Math.Max(bytes - BlockBytes, 0);
 

@@ -18,6 +18,8 @@ internal sealed class SwitchableFile(OutdatedFile owner, IFile file, FileOpen mo
 
     public string Path => _file.Path;
 
+    public bool IsReplaced => _file.IsReplaced;
+
     public long Length => Run(static (file, _, _) => file.Length, [], 0);
 
     public int ReadAt(Span<byte> buffer, long offset) =>

@@ -49,6 +49,11 @@ public interface IFile : IDisposable
 {
     string Path { get; }
     long Length { get; }
+    /// <summary>
+    /// Whether the path now names another file, as it does when a copy has taken the place of the directory. It never
+    /// throws, and is false if the path is missing or the file system cannot identify its files.
+    /// </summary>
+    bool IsReplaced => false;
     /// <summary>Reads until the buffer is full or the file ends; returns the bytes read.</summary>
     int ReadAt(Span<byte> buffer, long offset);
     /// <summary>

@@ -31,8 +31,8 @@ internal static partial class Libc
     public const int SetStatusFlags = 4;
     /// <summary>F_SETLEASE with F_WRLCK or F_UNLCK; F_SETSIG with SIGURG.</summary>
     public const int SetLease = 1024, LeaseWrite = 1, LeaseNone = 2, SetSignal = 10, SignalUrgent = 23;
-    /// <summary>AT_EMPTY_PATH and STATX_NLINK.</summary>
-    public const int EmptyPath = 0x1000, StatusLinks = 4;
+    /// <summary>AT_EMPTY_PATH, AT_FDCWD, STATX_NLINK and STATX_INO.</summary>
+    public const int EmptyPath = 0x1000, WorkingDirectory = -100, StatusLinks = 4, StatusInode = 0x100;
     public const int SeekEnd = 2;
     /// <summary>POSIX_FADV_WILLNEED.</summary>
     public const int AdviseWillNeed = 3;
@@ -123,6 +123,10 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int FileStatus(LibcHandle file, string path, int flags, int fields, out StatX status);
 
+    /// <inheritdoc cref="FileStatus(LibcHandle, string, int, int, out StatX)"/>
+    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int FileStatus(int directory, string path, int flags, int fields, out StatX status);
+
     /// <summary>Returns -1 on failure.</summary>
     [LibraryImport("libc", EntryPoint = "mmap", SetLastError = true)]
     public static partial nint MapMemory(nint address, nint length, int protection, int flags, int file, long offset);
@@ -157,5 +161,8 @@ internal static partial class Libc
     {
         [FieldOffset(0)] public uint Fields;
         [FieldOffset(16)] public uint Links;
+        [FieldOffset(32)] public ulong Inode;
+        /// <summary>The major and the minor number of the device.</summary>
+        [FieldOffset(136)] public ulong Device;
     }
 }

@@ -9,8 +9,11 @@ internal sealed class ManagedFile(string path, FileStream stream) : IFile
     private const int ZeroChunkBytes = 1 << 20;
 
     private readonly SafeFileHandle _handle = stream.SafeFileHandle;
+    private readonly FileIdentity _identity = new ManagedFileIdentity(path, stream.SafeFileHandle).Calibrate();
 
     public string Path => path;
+
+    public bool IsReplaced => _identity.IsReplaced;
 
     public long Length => ManagedFileSystem.Try("length", path, () => RandomAccess.GetLength(_handle));
 

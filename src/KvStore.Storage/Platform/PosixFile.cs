@@ -6,7 +6,7 @@ namespace KvStore.Storage.Platform;
 
 /// <summary>A file that is accessed through a Linux file descriptor.</summary>
 [SupportedOSPlatform("linux")]
-internal sealed class PosixFile(string path, LibcHandle handle) : IFile
+internal sealed class PosixFile(string path, LibcHandle handle, FileIdentity identity) : IFile
 {
     /// <summary>
     /// The size of one write of zeros. Writing a megabyte at once would stall the WAL for 4 ms, simultaneously on all
@@ -41,6 +41,8 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     private int _writesUntilZeros;
 
     public string Path => path;
+
+    public bool IsReplaced => identity.IsReplaced;
 
     public long Length
     {
@@ -179,8 +181,17 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
         _direct?.Dispose();
     }
 
-    private LibcHandle Direct =>
-        _direct ??= Libc.Open(path, Libc.OpenWriteOnly | Libc.OpenDirect | Libc.OpenCloseOnExec, 0);
+    private LibcHandle Direct => _direct ??= OpenDirect();
+
+    /// <summary>Returns an invalid descriptor if the path names a copy, which must not receive the writes.</summary>
+    private LibcHandle OpenDirect()
+    {
+        LibcHandle direct = Libc.Open(path, Libc.OpenWriteOnly | Libc.OpenDirect | Libc.OpenCloseOnExec, 0);
+        if (!IsReplaced) return direct;
+
+        direct.Dispose();
+        return new LibcHandle(-1);
+    }
 
     private void WriteAt(ReadOnlySpan<byte> data, long offset, LibcHandle by)
     {

@@ -26,7 +26,9 @@ public sealed class PosixFileSystem : IFileSystem
             FileOpen.ReadOnly => Libc.OpenReadOnly,
             _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "unknown file open mode"),
         };
-        return new PosixFile(path, OpenHandle(path, flags));
+
+        LibcHandle handle = OpenHandle(path, flags);
+        return new PosixFile(path, handle, new PosixFileIdentity(path, handle).Calibrate());
     }
 
     public bool FileExists(string path)

@@ -1,11 +1,12 @@
+using KvStore.Storage.Encryption;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Restores the files of an open WAL that were deleted from outside. A deleted file stays readable and writable while
-/// it is open, so no write fails, but its content would be lost when the node stops. Only the WAL writer may use this
-/// class.
+/// Restores the files of an open WAL that were deleted from outside, or replaced with copies. Such a file stays
+/// readable and writable while it is open, so no write fails, but its content would be lost when the node stops. Only
+/// the WAL writer may use this class.
 /// </summary>
 public sealed class DeletedWalFiles
 {
@@ -24,11 +25,17 @@ public sealed class DeletedWalFiles
         _gate = gate;
     }
 
+    /// <summary>
+    /// Whether a copy has taken the place of the directory. This is cheap enough for every batch, because it examines
+    /// only the votes file, which every copy contains and which is restored last.
+    /// </summary>
+    public bool IsDirectoryReplaced => _votes.IsReplaced;
+
     /// <summary>Returns the paths of the files that recovery needs and would not find.</summary>
     public IReadOnlyList<string> Find()
     {
         List<string> paths = [.. _segments.FindDeleted().Select(segment => segment.File.Path)];
-        if (!_fileSystem.FileExists(VotesPath)) paths.Add(VotesPath);
+        if (AreVotesDeleted) paths.Add(VotesPath);
         return paths;
     }
 
@@ -37,17 +44,30 @@ public sealed class DeletedWalFiles
     /// <exception cref="IOException">The WAL could not switch to a copy, and must not be written again.</exception>
     public IOException? Restore()
     {
-        if (UnlessDiskIsFull(() => _fileSystem.CreateDirectory(_segments.Directory)) is { } full) return full;
+        List<SegmentFile> deleted;
+        bool areVotesDeleted;
+        try
+        {
+            _fileSystem.CreateDirectory(_segments.Directory);
+            deleted = _segments.FindDeleted();
+            areVotesDeleted = AreVotesDeleted;
+        }
+        catch (IOException obstacle)
+        {
+            return obstacle;
+        }
 
         // The newest segment comes first. After a crash in between, recovery then reports the missing segments, and
         // does not mistake the older ones for a complete log.
-        foreach (SegmentFile segment in _segments.FindDeleted())
+        foreach (SegmentFile segment in deleted)
             if (Restore(segment) is { } obstacle) return obstacle;
 
-        return _fileSystem.FileExists(VotesPath) ? null : UnlessDiskIsFull(_votes.Rewrite);
+        return areVotesDeleted ? UnlessDiskIsFull(_votes.Rewrite) : null;
     }
 
     private string VotesPath => VoteFile.PathIn(_segments.Directory);
+
+    private bool AreVotesDeleted => !_fileSystem.FileExists(VotesPath) || _votes.IsReplaced;
 
     private static DiskFullException? UnlessDiskIsFull(Action write)
     {
@@ -69,14 +89,14 @@ public sealed class DeletedWalFiles
         try
         {
             Copy(segment, incomplete);
+            _fileSystem.Rename(incomplete, path);
         }
-        catch (IOException obstacle)
+        catch (IOException obstacle) when (obstacle is not ReplacementFailedException)
         {
             if (_fileSystem.FileExists(incomplete)) _fileSystem.DeleteFile(incomplete);
             return obstacle;
         }
 
-        _fileSystem.Rename(incomplete, path);
         _fileSystem.SyncDirectory(_segments.Directory);
 
         IFile copy = _fileSystem.Open(path, FileOpen.OpenExisting);

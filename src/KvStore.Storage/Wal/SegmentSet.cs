@@ -89,7 +89,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Returns the live files that were deleted from outside, newest first, and forgets such free files.
+    /// Returns the live files that were deleted or replaced from outside, newest first, and forgets such free files.
     /// </summary>
     public List<SegmentFile> FindDeleted()
     {
@@ -101,7 +101,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
 
         return [.. _live.Where(IsDeleted).Reverse()];
 
-        bool IsDeleted(SegmentFile file) => !fileSystem.FileExists(file.File.Path);
+        bool IsDeleted(SegmentFile file) => !fileSystem.FileExists(file.File.Path) || file.File.IsReplaced;
     }
 
     /// <summary>Returns the free disk space, also while the directory is deleted and not yet restored.</summary>

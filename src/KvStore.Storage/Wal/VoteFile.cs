@@ -59,6 +59,12 @@ internal sealed class VoteFile : IDisposable
         _slots.Where(slot => slot.Group is not null).OrderBy(slot => slot.Group!.Value).Select(
             slot => (slot.Group!.Value, slot.State, slot.Generation));
 
+    /// <inheritdoc cref="IFile.IsReplaced"/>
+    public bool IsReplaced
+    {
+        get { lock (_changing) return File.IsReplaced; }
+    }
+
     public static string PathIn(string directory) => $"{directory}/{WalFormat.VotesName}";
 
     public static VoteFile Create(IFileSystem fileSystem, string directory, ulong walId)

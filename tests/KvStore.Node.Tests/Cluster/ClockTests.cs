@@ -9,7 +9,7 @@ public sealed class ClockTests : IDisposable
     /// <summary>Long enough for several rounds of heartbeats.</summary>
     private static readonly TimeSpan Some = TimeSpan.FromSeconds(1);
 
-    private readonly VirtualCluster _cluster = VirtualCluster.Started(1);
+    private readonly VirtualCluster _cluster = VirtualCluster.Started(1, configure: VirtualCluster.WithLeaseReads);
     private readonly KvStore.StateMachine.Placement.RangeDescriptor _range;
     private readonly VirtualNode _leader;
 
@@ -71,10 +71,30 @@ public sealed class ClockTests : IDisposable
         Assert.Equal("red", _cluster.Get("apple", at: _leader));
     }
 
-    [Fact]
-    public void Without_lease_reads_every_read_asks_a_quorum()
+    [Theory]
+    [InlineData(2)]
+    [InlineData(60)]
+    public void By_default_a_leader_that_resumes_alone_gives_no_stale_answer(int seconds)
     {
-        using var cluster = VirtualCluster.Started(2, configure: options => options with { LeaseReads = false });
+        using var cluster = VirtualCluster.Started(2);
+        cluster.Put("apple", "red");
+        var old = cluster.WaitForLeaderOf(_range.Group);
+        var others = cluster.Nodes.Where(node => node != old).ToList();
+
+        cluster.Network.Isolate(old.Id, others.Select(node => node.Id));
+        old.Suspend(TimeSpan.FromSeconds(seconds));
+        cluster.RunUntil(() => others.Exists(node => node.Node.Leads(_range.Group)), TimeSpan.FromSeconds(2));
+        var next = others.Single(node => node.Node.Leads(_range.Group));
+        cluster.Run(cluster.Propose(next, _range, VirtualBatch.Put("apple", "green")));
+        cluster.RunUntil(() => !old.IsFrozen, TimeSpan.FromSeconds(seconds));
+
+        Assert.Throws<NodeException>(() => cluster.Get("apple", at: old));
+    }
+
+    [Fact]
+    public void By_default_every_read_asks_a_quorum()
+    {
+        using var cluster = VirtualCluster.Started(2);
         cluster.Put("apple", "red");
         var leader = cluster.WaitForLeaderOf(_range.Group);
         Assert.False(AnswersByLease(leader));

@@ -12,7 +12,7 @@ public sealed class MixedTimeoutTests : IDisposable
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1), Usual = Second / 2, Raised = 4 * Second;
 
-    private readonly VirtualCluster _cluster = new(seed: 1);
+    private readonly VirtualCluster _cluster = new(seed: 1) { Configure = VirtualCluster.WithLeaseReads };
     private RangeDescriptor _range = null!;
 
     private VirtualNode Leader => _cluster.Nodes[0];
@@ -107,6 +107,19 @@ public sealed class MixedTimeoutTests : IDisposable
 
         Assert.False(ReadsAlone());
         Assert.Equal("red", _cluster.Get("apple", at: Leader));
+    }
+
+    [Fact]
+    public void Without_lease_reads_a_leader_still_sends_heartbeats_often_enough_for_its_voters()
+    {
+        var slow = 1.2 * Second;
+        _cluster.Configure = options => options.Id == Leader.Id ? options with { HeartbeatInterval = slow } : options;
+        Start(voters: Usual);
+        var term = _cluster.StatusOf(Leader, _range.Group).Term;
+
+        _cluster.RunFor(10 * Second);
+
+        Assert.Equal(term, _cluster.StatusOf(Leader, _range.Group).Term);
     }
 
     [Fact]

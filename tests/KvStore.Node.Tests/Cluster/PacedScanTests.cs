@@ -9,7 +9,7 @@ namespace KvStore.Node.Tests.Cluster;
 public sealed class PacedScanTests : IDisposable
 {
     private readonly MovingCluster _cluster = new(VirtualCluster.Started(1,
-        configure: options => options with { DataGroups = 4, HistoryRevisionsKept = 100 }));
+        configure: options => options with { DataGroups = 4, HistoryRevisionsKept = 100, LeaseReads = true }));
     private readonly RangeDescriptor _range;
     private readonly VirtualNode _leader;
 

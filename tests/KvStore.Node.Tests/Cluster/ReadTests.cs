@@ -61,7 +61,7 @@ public class ReadTests
     [Fact]
     public void A_lease_read_needs_no_message()
     {
-        using var cluster = VirtualCluster.Started(4);
+        using var cluster = VirtualCluster.Started(4, configure: VirtualCluster.WithLeaseReads);
         cluster.Put("apple", "red");
         var range = cluster.RangeOf("apple");
         var leader = cluster.WaitForLeaderOf(range.Group);
@@ -75,7 +75,7 @@ public class ReadTests
     [Fact]
     public void What_is_read_while_the_lease_runs_out_is_read_again()
     {
-        using var cluster = VirtualCluster.Started(4);
+        using var cluster = VirtualCluster.Started(4, configure: VirtualCluster.WithLeaseReads);
         cluster.Put("apple", "red");
         var range = cluster.RangeOf("apple");
         var leader = cluster.WaitForLeaderOf(range.Group);
@@ -157,7 +157,7 @@ public class ReadTests
     [Fact]
     public void A_leader_that_is_cut_off_answers_no_linearizable_read_after_its_lease()
     {
-        using var cluster = VirtualCluster.Started(6);
+        using var cluster = VirtualCluster.Started(6, configure: VirtualCluster.WithLeaseReads);
         cluster.Put("apple", "red");
         var range = cluster.RangeOf("apple");
         var old = cluster.WaitForLeaderOf(range.Group);

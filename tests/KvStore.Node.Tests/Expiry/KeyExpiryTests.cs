@@ -57,7 +57,7 @@ public sealed class KeyExpiryTests
     }
 
     [Fact]
-    public void A_power_cut_of_all_nodes_delays_expiry_by_the_unlogged_time_only()
+    public void A_power_cut_of_all_nodes_does_not_delay_expiry()
     {
         using var cluster = VirtualCluster.Started(seed: 4);
         var written = Put(cluster, seconds: 60);
@@ -65,7 +65,7 @@ public sealed class KeyExpiryTests
         foreach (var node in cluster.Nodes) node.Crash();
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
-        Assert.InRange(ExpiryOf(cluster) - written, TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(72));
+        Assert.InRange(ExpiryOf(cluster) - written, TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(60.5));
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class BudgetTests : IDisposable
     private const string Lock = "reports";
     private const int Samples = 5;
 
-    private readonly DistantCluster _cluster = new();
+    private readonly DistantCluster _cluster = new(VirtualCluster.WithLeaseReads);
     private readonly List<string> _overruns = [];
 
     private VirtualCluster World => _cluster.World;

@@ -23,7 +23,7 @@ public sealed class FollowerLeaseReadTests
     [Fact]
     public void Reads_that_ask_for_a_quorum_never_use_the_lease()
     {
-        using var cluster = new DistantCluster();
+        using var cluster = new DistantCluster(VirtualCluster.WithLeaseReads);
         _ = cluster.GetAsync("a", ReadConsistency.Follower, cluster.Far);
 
         Assert.InRange(Time(cluster, ReadConsistency.FollowerQuorum, cluster.Far), ToFar + ToQuorum, 2 * ToFar);
@@ -34,7 +34,7 @@ public sealed class FollowerLeaseReadTests
     [Fact]
     public void A_leader_whose_lease_has_expired_gives_no_read_index()
     {
-        using var cluster = new DistantCluster();
+        using var cluster = new DistantCluster(VirtualCluster.WithLeaseReads);
         var world = cluster.World;
         world.Network.Filter = (_, _, frame) =>
         {
@@ -56,7 +56,7 @@ public sealed class FollowerLeaseReadTests
     [Fact]
     public void A_read_does_not_take_the_index_of_a_round_that_began_before_it()
     {
-        using var cluster = new DistantCluster();
+        using var cluster = new DistantCluster(VirtualCluster.WithLeaseReads);
         var world = cluster.World;
         world.Network.Slow(cluster.Leader.Id, cluster.Far.Id, 2 * ToQuorum);
         var earlier = cluster.GetAsync("a", ReadConsistency.Follower, cluster.Far);

@@ -17,9 +17,9 @@ public sealed class CommitRoundsTests
     private static readonly string[] KeysOfFourGroups = ["a", "h", "p", "z"];
 
     [Fact]
-    public void A_commit_takes_two_rounds_in_any_number_of_groups_and_a_read_takes_none()
+    public void A_commit_takes_two_rounds_in_any_number_of_groups_and_a_lease_read_takes_none()
     {
-        using var cluster = new DistantCluster(options => options with { DataGroups = 4 });
+        using var cluster = new DistantCluster(options => options with { DataGroups = 4, LeaseReads = true });
         Assert.Equal(4, KeysOfFourGroups.DistinctBy(cluster.GroupOf).Count());
 
         Assert.Equal(2, RoundsOf(cluster, "a", Across(Txn.Of(Txn.Put("a", "1"), Txn.Put("z", "1")))));
@@ -35,7 +35,7 @@ public sealed class CommitRoundsTests
     [Fact]
     public void Without_lease_reads_a_read_only_transaction_asks_a_quorum_but_writes_no_entry()
     {
-        using var cluster = new DistantCluster(options => options with { LeaseReads = false });
+        using var cluster = new DistantCluster();
 
         Assert.Equal(1, RoundsOf(cluster, "a", Txn.Command(Txn.Of(Txn.Get("a")))));
         Assert.Equal(1, cluster.Leader.Node.TransactionCounts.CompletedWith(CommitProtocol.Read));

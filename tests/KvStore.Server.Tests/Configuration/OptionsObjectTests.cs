@@ -38,7 +38,7 @@ public sealed class OptionsObjectTests
             new() { ClientAddress = "0.0.0.0:7101", Insecure = true },
             new() { Join = "http://127.0.0.2:7101" },
             new() { Founders = [Founder], ClientAddress = "0.0.0.0:7101", Insecure = true },
-            new() { ClockDriftMaxFraction = 1e-7, LeaseReads = false, TestClockRatePartsPerMillion = -5 },
+            new() { ClockDriftMaxFraction = 1e-7, LeaseReads = true, TestClockRatePartsPerMillion = -5 },
             new()
             {
                 HttpAddress = "0.0.0.0:7301", Tls = TlsMode.Required, TlsAuthorityFile = "ca.crt",

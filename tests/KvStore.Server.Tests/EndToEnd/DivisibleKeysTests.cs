@@ -164,7 +164,7 @@ public abstract class DivisibleKeysTests(SingleNode node)
         await using (var run = await scheduler.TakeAsync()) await run.CompleteAsync();
 
         var left = await client.ScanAsync(KvRange.Prefix("scheduler/")).Select(entry => entry.KeyText).ToListAsync();
-        Assert.Equal(Keyspace == "default" ? [] : ["scheduler/s/lock-scope"], left);
+        Assert.Empty(left);
     }
 
     [Fact]

@@ -84,7 +84,7 @@ public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluste
         Assert.True(await cluster.Sdk.Keyspace("ids").RunAsync(async tx =>
             await queue.TryEnqueueInAsync(tx, "a", "third") && !await queue.TryEnqueueInAsync(tx, "a", "")));
         await (await queue.TakeAsync(Long)).CompleteAsync(_ => Task.CompletedTask);
-        Assert.Equal(["queue/q/jobs.lock-scope", "queue/q/sequence"],
+        Assert.Equal(["queue/q/sequence"],
             await cluster.Sdk.Keyspace("ids").ScanAsync(KvRange.All).Select(entry => entry.KeyText).ToListAsync());
         Assert.Contains("order-17", (await one.SendAsync("PUT", "queues/q/jobs/17", "")).Expect(400)["detail"],
             StringComparison.Ordinal);
@@ -120,13 +120,18 @@ public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluste
     }
 
     [Fact]
-    public async Task Only_a_new_keyspace_can_get_its_own_locks()
+    public async Task A_new_keyspace_has_its_own_locks_and_an_existing_one_keeps_its_scope()
     {
-        var (one, _) = await cluster.CreateKeyspaceAsync("sharing");
-        Assert.Equal("false", (await one.GetAsync("settings"))["ownLocks"]);
+        var (one, _) = await cluster.CreateKeyspaceAsync("owning");
+        Assert.Equal("true", (await one.GetAsync("settings"))["ownLocks"]);
+        (await one.PostAsync("/keyspaces", """{"name":"owning","ownLocks":false,"ifNotExists":true}""")).Expect(409);
+        (await one.PostAsync("/keyspaces", """{"name":"usual"}""")).Expect(204);
+        Assert.Equal("true", (await one.GetAsync("/keyspaces/usual/settings"))["ownLocks"]);
+
+        (await one.PostAsync("/keyspaces", """{"name":"sharing","ownLocks":false}""")).Expect(204);
+        (await one.PostAsync("/keyspaces", """{"name":"sharing","ifNotExists":true}""")).Expect(204);
         (await one.PostAsync("/keyspaces", """{"name":"sharing","ownLocks":true,"ifNotExists":true}""")).Expect(409);
-        (await one.PostAsync("/keyspaces", """{"name":"owning","ownLocks":true}""")).Expect(204);
-        Assert.Equal("true", (await one.GetAsync("/keyspaces/owning/settings"))["ownLocks"]);
+        Assert.Equal("false", (await one.GetAsync("/keyspaces/sharing/settings"))["ownLocks"]);
         (await one.GetAsync("/keyspaces/missing/settings")).Expect(404);
     }
 

@@ -29,7 +29,7 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     /// </summary>
     public bool FollowsKeys { get; init; }
 
-    /// <summary>False if clocks exceed their drift bound, because a leader lease then guarantees nothing.</summary>
+    /// <summary>False if clocks exceed their drift bound, because they then bound no staleness.</summary>
     public bool TrustsLeases { get; set; } = true;
 
     public void Acknowledged(RangeId range, Revision revision, string key = "")
@@ -58,9 +58,7 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     private Revision Expect(List<(long Time, ulong Revision)>? list, ReadConsistency consistency, TimeSpan maxStaleness)
     {
         if (consistency == ReadConsistency.Stale || list is null) return default;
-        if (!TrustsLeases
-            && consistency is ReadConsistency.Linearizable or ReadConsistency.Follower or ReadConsistency.Bounded)
-            return default;
+        if (!TrustsLeases && consistency == ReadConsistency.Bounded) return default;
         if (consistency != ReadConsistency.Bounded) return new Revision(list[^1].Revision);
         var since = clock.Now.Nanoseconds - (long)(maxStaleness.Ticks * 100 * ClockError);
         for (var i = list.Count - 1; i >= 0; i--)

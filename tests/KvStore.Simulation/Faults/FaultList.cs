@@ -38,11 +38,11 @@ internal static class FaultList
 
     /// <summary>
     /// The faults that can be selected by name. They include "no-space", which uses up a disk's whole reserve at once,
-    /// "memory", "cut-link" and "wal-faults". These occur only when they are selected by name.
+    /// "memory", "cut-link", "wal-faults" and "suspend". These occur only when they are selected by name.
     /// </summary>
     public static IEnumerable<IFault> Nameable =>
     [
         .. All, .. AcrossGroups, .. AcrossRegions, .. InPages, new DiskFull("no-space", roomMax: 4096),
-        .. Degradations, new ShortOfMemory(), new CutLink(), new CorruptWals(),
+        .. Degradations, new ShortOfMemory(), new CutLink(), new CorruptWals(), new SuspendMachine(),
     ];
 }

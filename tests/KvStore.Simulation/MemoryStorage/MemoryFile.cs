@@ -14,6 +14,7 @@ internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, Memor
     public MemoryFileContent Content => content;
     public long Incarnation => incarnation;
     public long Length => Opened().LengthOf(this);
+    public bool IsReplaced => fileSystem.FindFile(path) is { } named && named != content;
 
     public int ReadAt(Span<byte> buffer, long offset) => Opened().Read(this, buffer, offset);
     public void WriteAt(ReadOnlySpan<byte> data, long offset) => Writable().Write(this, data, offset);

@@ -91,9 +91,11 @@ public sealed class MemoryFileSystem : IFileSystem
         return new MemoryFile(this, path, content, _incarnation, mode);
     }
 
-    public bool FileExists(string path)
+    public bool FileExists(string path) => FindFile(Normal(path)) is not null;
+
+    internal MemoryFileContent? FindFile(string normalPath)
     {
-        lock (_gate) return _names.FindFile(Normal(path)) is not null;
+        lock (_gate) return _names.FindFile(normalPath);
     }
 
     public bool DirectoryExists(string path)

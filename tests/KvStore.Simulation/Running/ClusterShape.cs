@@ -17,10 +17,7 @@ internal sealed record ClusterShape
     /// <summary>Whether there are more nodes than replicas per group, so that replicas can move.</summary>
     public required bool HasSpareNodes { get; init; }
 
-    /// <summary>
-    /// Returns this shape with two to four data groups. Leader leases are disabled if the clocks exceed their drift
-    /// bound, because a snapshot cannot request quorum reads instead.
-    /// </summary>
+    /// <summary>Returns this shape with two to four data groups.</summary>
     public ClusterShape WithSeveralGroups(ulong seed)
     {
         var groups = 2 + VirtualRandom.Stream(seed, "groups").Next(3);
@@ -29,7 +26,7 @@ internal sealed record ClusterShape
             DataGroups = groups,
             Configure = options => Configure(options) with
             {
-                DataGroups = groups, LeaseReads = ClocksKeepTheirBound, ReplicaLoops = seed % 3 == 0 ? 3 : 1,
+                DataGroups = groups, ReplicaLoops = seed % 3 == 0 ? 3 : 1,
             },
         };
     }
@@ -42,6 +39,12 @@ internal sealed record ClusterShape
     {
         Configure = options =>
             Configure(options) with { HistoryKept = TimeSpan.FromSeconds(3), CheckpointLogBytes = 2 << 10 },
+    };
+
+    /// <summary>Returns this shape for clocks that may stop, with the default of quorum reads.</summary>
+    public ClusterShape WithSuspendedClocks() => this with
+    {
+        ClocksKeepTheirBound = false, Configure = options => Configure(options) with { LeaseReads = false },
     };
 
     public ClusterShape AtVersion(uint version) => this with
@@ -65,11 +68,15 @@ internal sealed record ClusterShape
         if (random.Chance(50)) lag = random.Between(2 << 10, 16 << 10);
         // With the smallest WAL, writes constantly have to wait for checkpoints.
         var segments = seed % 16 == 0 ? 3L : 10L;
+        var clients = 8 + random.Next(7);
+        var clocksKeepTheirBound = !random.Chance(8);
+        // Most seeds ask for lease reads, because the quorum rounds of the default also run beside them.
+        var leaseReads = clocksKeepTheirBound && seed % 4 != 2;
         return new ClusterShape
         {
             Nodes = nodes,
-            Clients = 8 + random.Next(7),
-            ClocksKeepTheirBound = !random.Chance(8),
+            Clients = clients,
+            ClocksKeepTheirBound = clocksKeepTheirBound,
             DataGroups = groups,
             HasSpareNodes = nodes > replicas,
             Configure = options => options with
@@ -78,7 +85,7 @@ internal sealed record ClusterShape
                 FollowerLagBytesMax = lag, SessionTimeToLive = session, HistoryKept = history,
                 WalSegmentBytes = segment, WalTargetBytes = segments * segment, DiskReserveBytes = 1 << 20,
                 MoveBackAfter = TimeSpan.FromSeconds(2), ReplaceSilentAfter = TimeSpan.FromSeconds(8),
-                CheckpointsEachMap = seed % 4 == 3,
+                CheckpointsEachMap = seed % 4 == 3, LeaseReads = leaseReads,
                 // At this rate, each step of an index build processes two records.
                 IndexBuildRecordsPerSecond = 100,
             },

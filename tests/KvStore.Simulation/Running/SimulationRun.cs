@@ -42,6 +42,7 @@ internal sealed class SimulationRun : IDisposable
         var reclaims = WorkloadList.Reclaims(options.Workload);
         var compresses = WorkloadList.Compresses(options.Workload);
         if (reclaims || compresses) Shape = Shape.ForReclamation();
+        if (options.OnlyFaults.Contains(SuspendMachine.FaultName)) Shape = Shape.WithSuspendedClocks();
         if (options.Upgrades) Shape = Shape.AtVersion(options.OldVersion ?? ClusterVersions.Newest - 1);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace, options.Encrypts)
         {
@@ -115,7 +116,7 @@ internal sealed class SimulationRun : IDisposable
     public TimeSpan ThinkTimeMax => TimeSpan.FromMilliseconds(150);
 
     /// <summary>
-    /// Whether clocks stay within the drift that the leader lease tolerates. Otherwise no client requests a lease read.
+    /// Whether clocks stay within the drift that the leader lease tolerates. Otherwise no node serves lease reads.
     /// </summary>
     public bool TrustsLeases => Shape.ClocksKeepTheirBound;
 

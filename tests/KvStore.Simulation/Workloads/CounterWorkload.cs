@@ -29,8 +29,7 @@ internal sealed class CounterWorkload(SimulationRun run) : IWorkload
             if (client.Random.Chance(60)) await IncrementAsync(client, check);
             else
                 await ReadAsync(client, check,
-                    !run.TrustsLeases ? ReadConsistency.FollowerQuorum
-                    : client.Random.Chance(70) ? ReadConsistency.Linearizable : ReadConsistency.Follower);
+                    client.Random.Chance(70) ? ReadConsistency.Linearizable : ReadConsistency.Follower);
             await client.ThinkAsync();
         }
     }

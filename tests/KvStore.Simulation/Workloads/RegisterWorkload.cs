@@ -53,11 +53,11 @@ internal sealed class RegisterWorkload(SimulationRun run) : IWorkload
 
     public void Finish() => _check.Finish();
 
-    private ReadConsistency PickConsistency(SimulatedClient client) => client.Random.Next(10) switch
+    private static ReadConsistency PickConsistency(SimulatedClient client) => client.Random.Next(10) switch
     {
-        < 6 => run.TrustsLeases ? ReadConsistency.Linearizable : ReadConsistency.Quorum,
+        < 6 => ReadConsistency.Linearizable,
         < 8 => ReadConsistency.Quorum,
-        _ => run.TrustsLeases ? ReadConsistency.Follower : ReadConsistency.FollowerQuorum,
+        _ => ReadConsistency.Follower,
     };
 
     private async Task<string?> ReadAsync(SimulatedClient client, string key, ReadConsistency consistency)

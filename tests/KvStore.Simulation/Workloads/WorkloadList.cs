@@ -38,6 +38,7 @@ internal static class WorkloadList
         ("watch-progress", run => new WatchProgressWorkload(run), Runs.WhenNamed),
         ("lease", run => new LeaseWorkload(run), Runs.Usual),
         ("lease-deadlines", run => new LeaseDeadlines(run), Runs.WhenNamed),
+        ("downtime", run => new DowntimeWorkload(run), Runs.WhenNamed),
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
         ("late-requests", run => new LateRequests(run), Runs.WhenNamed),
         ("idempotency-keys", run => new LateRequests(run) { UsesNamedSessions = true }, Runs.WhenNamed),
@@ -91,7 +92,8 @@ internal static class WorkloadList
     /// <summary>
     /// Whether the workload refers to ranges by id, and therefore cannot run while ranges are split, moved or merged.
     /// </summary>
-    public static bool NeedsFixedRanges(string name) => name is "cross-restore" or "lease-deadlines" or "watch-progress";
+    public static bool NeedsFixedRanges(string name) =>
+        name is "cross-restore" or "downtime" or "lease-deadlines" or "watch-progress";
 
     private static bool IsNamed(string name, Runs runs, string names) =>
         names.Split(',').Any(given => given == name || given == AllAcrossGroups && runs == Runs.AcrossGroups);

@@ -34,6 +34,7 @@ internal sealed class LifeDisk(MemoryFileSystem disk, NodeLife life) : IFileSyst
     {
         public string Path => file.Path;
         public long Length => file.Length;
+        public bool IsReplaced => file.IsReplaced;
 
         public int ReadAt(Span<byte> buffer, long offset)
         {

@@ -166,6 +166,9 @@ internal sealed class VirtualCluster : IDisposable
                     founder => founder with { PeerAddress = $"10.0.0.1:{7200 + founder.Id.Value}" })],
         };
 
+    /// <summary>A value for <see cref="Configure"/> that lets leaders serve reads under their leases.</summary>
+    public static NodeOptions WithLeaseReads(NodeOptions options) => options with { LeaseReads = true };
+
     public static VirtualCluster Started(ulong seed, int nodes = 3, Func<NodeOptions, NodeOptions>? configure = null)
     {
         var cluster = new VirtualCluster(seed, nodes) { Configure = configure };

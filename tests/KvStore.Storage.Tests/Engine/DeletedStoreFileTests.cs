@@ -128,7 +128,10 @@ public sealed class DeletedStoreFileTests
         using var twins = new StoreTwins("faster");
         var (identity, manifest) = ($"{twins.Directory}/IDENTITY", $"{twins.Directory}/store-1/MANIFEST");
         var factory = new FasterRecordStoreFactory(twins.FileSystem,
-            Options with { FileCheckInterval = TimeSpan.FromMilliseconds(5), IdentityFile = identity });
+            Options with
+            {
+                FileCheckInterval = TimeSpan.FromMilliseconds(5), IsDirectoryGone = () => !File.Exists(identity),
+            });
         using (var store = GroupStore.Open(twins.FileSystem, twins.Directory, factory, twins.Log))
         {
             Checkpoint(store, "state");

@@ -15,8 +15,11 @@ def unix_ms(time: datetime | None) -> int | None:
 class JobCommands(Commands):
     """Adds the commands for job ids and schedulers."""
 
-    async def create_keyspace_with_own_locks(self, name: str) -> None:
-        await done(self.kv.create_keyspace(name, own_locks=True))
+    async def create_keyspace_with_shared_locks(self, name: str) -> None:
+        await done(self.kv.create_keyspace(name, own_locks=False))
+
+    async def drop_keyspace_keeping_grants(self, name: str) -> None:
+        await done(self.kv.drop_keyspace(name, keep_grants=True))
 
     async def work_without_awaiting(self, queue: str, deliveries: int) -> None:
         seen = []

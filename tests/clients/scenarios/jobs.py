@@ -16,7 +16,7 @@ LEAP_DAY = "0 3 29 2 *"
 
 
 def sharing_keyspace(name: str) -> str:
-    PLAIN.send("POST", "keyspaces", {"name": name, "ifNotExists": True})
+    PLAIN.send("POST", "keyspaces", {"name": name, "ownLocks": False, "ifNotExists": True})
     return name
 
 
@@ -32,9 +32,9 @@ def a_queue_keeps_the_lock_scope_of_its_first_worker(stage: Stage) -> None:
 
 
 @scenario()
-def a_keyspace_with_its_own_locks_separates_them_for_all_clients(stage: Stage) -> None:
+def a_new_keyspace_separates_its_locks_for_all_clients(stage: Stage) -> None:
     name, keyspace = stage.name, f"k{stage.name}"
-    stage.kv.create_keyspace_with_own_locks(keyspace)
+    stage.kv.create_keyspace(keyspace)
     staging = stage.connect(keyspace=keyspace)
     for kv in (stage.kv, staging):
         kv.enqueue(name, "job")
@@ -54,7 +54,7 @@ def a_node_that_has_missed_a_new_keyspace_reports_its_own_locks(stage: Stage) ->
     clients = [stage.connect(SECURE.endpoints[2:], driver, **secure) for driver in stage.drivers]
     SECURE.kvctl("local", "pause", "3")
     try:
-        SECURE.kvctl("keyspace", "create", keyspace, "--own-locks")
+        SECURE.kvctl("keyspace", "create", keyspace)
         calls = [kv.start("lock", f"{stage.name}{kv.id}") for kv in clients]
     finally:
         SECURE.kvctl("local", "resume", "3")
@@ -70,11 +70,12 @@ def the_404_of_a_proxy_does_not_decide_the_lock_scope(stage: Stage) -> None:
 
 @scenario()
 def a_client_notices_that_its_keyspace_was_created_again_with_own_locks(stage: Stage) -> None:
-    keyspace = sharing_keyspace(f"k{stage.name}")
+    keyspace = f"k{stage.name}"
+    stage.kv.create_keyspace_with_shared_locks(keyspace)
     kv = stage.connect(keyspace=keyspace)
     assert kv.lock(stage.name)["lock"] == stage.name
-    PLAIN.send("POST", f"keyspaces/{keyspace}/drop", {})
-    stage.kv.create_keyspace_with_own_locks(keyspace)
+    stage.kv.drop_keyspace_keeping_grants(keyspace)
+    stage.kv.create_keyspace(keyspace)
     assert kv.lock(f"{stage.name}l")["lock"] == f"{stage.name}l@{keyspace}"
 
 

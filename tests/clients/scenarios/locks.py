@@ -30,7 +30,7 @@ def a_lock_excludes_others_and_fences_its_former_holder(stage: Stage) -> None:
 @scenario()
 def the_lock_scope_separates_keyspaces_in_the_same_way_in_all_sdks(stage: Stage) -> None:
     settings = f"DefaultKeyspace=k{stage.name};LockScope=Keyspace"
-    PLAIN.send("POST", "keyspaces", {"name": f"k{stage.name}", "ifNotExists": True})
+    PLAIN.send("POST", "keyspaces", {"name": f"k{stage.name}", "ownLocks": False, "ifNotExists": True})
     stage.kv.lock(stage.name)
     stage.connect_string(PLAIN.endpoints, settings).lock(stage.name, wait=0)
     rival = stage.connect_string(PLAIN.endpoints, settings, stage.rival.driver)
@@ -40,12 +40,12 @@ def the_lock_scope_separates_keyspaces_in_the_same_way_in_all_sdks(stage: Stage)
 @scenario()
 def a_waiter_follows_the_lock_scope_of_a_keyspace_that_was_created_again(stage: Stage) -> None:
     name, keyspace = stage.name, f"k{stage.name}"
-    PLAIN.send("POST", "keyspaces", {"name": keyspace, "ifNotExists": True})
+    PLAIN.send("POST", "keyspaces", {"name": keyspace, "ownLocks": False, "ifNotExists": True})
     stage.rival.lock(name)
     waiting = stage.connect(keyspace=keyspace).start("lock", name)
     wait_for_waiters(name, 1)
     stage.kv.drop_keyspace(keyspace)
-    stage.kv.create_keyspace_with_own_locks(keyspace)
+    stage.kv.create_keyspace(keyspace)
     stage.rival.release(name)
     assert waiting.result()["lock"] == f"{name}@{keyspace}"
     assert "holder" not in PLAIN.lock(name)

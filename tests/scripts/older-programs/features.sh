@@ -7,3 +7,12 @@ use_TrialPromotions() { :; }   # The script ends with a trial promotion of its s
 
 # Only the web console signs out.
 use_SignOuts() { :; }
+
+use_CountedDowntime() { :; }
+
+use_DroppedGrants() {
+  quietly ctl keyspace create dropped-grants
+  quietly ctl keyspace drop dropped-grants --yes
+}
+
+use_OwnLocksByDefault() { quietly ctl keyspace create own-by-default; }

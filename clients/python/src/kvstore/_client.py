@@ -47,7 +47,7 @@ class Client(JsonReader):
         timeout: The time limit of a request with all its retries. The default is 30.
         attempt_timeout: The time after which a request moves to the next node. It starts at 5 and then doubles.
         lock_scope: With "keyspace", locks, elections and jobs are separate from those of other keyspaces. They
-            always are in a keyspace that was created with `own_locks`.
+            always are in a keyspace that has its own locks, as new keyspaces do.
         spread: Whether each process discovers the cluster's other nodes and uses a random one. By default it does so
             for a connection string, and uses a list of URLs only in its order.
         batching: Whether concurrent calls on keys, and commits, share requests. They do by default, unless the
@@ -359,19 +359,20 @@ class Client(JsonReader):
         if_not_exists: bool = False,
         sharding: Literal["anywhere", "prefix", "never"] | None = None,
         quota_bytes: int | None = None,
-        own_locks: bool = False,
+        own_locks: bool | None = None,
     ) -> None:
         """Creates a keyspace, which needs an administrator's permission. Create another client to use it.
 
-        With `own_locks`, its locks, elections and jobs are separate from those of other keyspaces for all its clients.
+        Its locks, elections and jobs are separate from those of other keyspaces, unless `own_locks` is False.
         """
         body = {"name": name, "ifNotExists": if_not_exists, "sharding": sharding, "quotaBytes": quota_bytes}
-        body["ownLocks"] = own_locks or None
+        body["ownLocks"] = own_locks
         await self._transport.send(Call("keyspace.create", "POST", "keyspaces", body, is_write=True))
 
-    async def drop_keyspace(self, name: str) -> None:
-        """Deletes a keyspace with all its keys."""
-        await self._transport.send(Call("keyspace.drop", "POST", f"keyspaces/{segment(name)}/drop", is_write=True))
+    async def drop_keyspace(self, name: str, *, keep_grants: bool = False) -> None:
+        """Deletes a keyspace with all its keys and, without `keep_grants`, the permissions that name it."""
+        path, body = f"keyspaces/{segment(name)}/drop", {"keepGrants": True} if keep_grants else None
+        await self._transport.send(Call("keyspace.drop", "POST", path, body, is_write=True))
 
     def _write(
         self, method: str, key: Bytes, body: bytes | Json | None, query: Json, revision: int | None, fence: Fence | None

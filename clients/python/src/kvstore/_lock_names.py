@@ -48,7 +48,7 @@ class LockNames:
         if self._settings.lock_scope is None:
             self._warn(
                 "Keyspace %s shares its lock names with other keyspaces, so locks, elections and jobs of the same name "
-                "block each other. To separate them, create the keyspace with own_locks or set LockScope=Keyspace. To "
+                "block each other. To separate them, use a new keyspace or set LockScope=Keyspace. To "
                 "keep sharing them, set LockScope=Cluster."
             )
 

@@ -39,10 +39,20 @@ internal static class ClusterEndpoints
 
     public static async Task CreateKeyspaceAsync(HttpCall call)
     {
-        var request = await call.ReadJsonAsync(json => new CreateKeyspaceRequest
+        var request = await call.ReadJsonAsync(ReadNewKeyspace).ConfigureAwait(false);
+        // A leader of an earlier release would ignore the option.
+        if (request.OwnLocks) call.Ranges.Map.Require(ClusterFeature.OwnLocks);
+        request.RequestId = RequestIdOf(call, request.Name);
+        await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(request).ConfigureAwait(false);
+        call.SendNoContent();
+    }
+
+    private static CreateKeyspaceRequest ReadNewKeyspace(JsonInput json)
+    {
+        var request = new CreateKeyspaceRequest
         {
             Name = json.Text("name") ?? throw json.Missing("name"), IfNotExists = json.Flag("ifNotExists") ?? false,
-            QuotaBytes = json.Number("quotaBytes") ?? 0, OwnLocks = json.Flag("ownLocks") ?? false,
+            QuotaBytes = json.Number("quotaBytes") ?? 0,
             Sharding = json.Choice("sharding") switch
             {
                 null or "anywhere" => Sharding.Anywhere,
@@ -50,12 +60,9 @@ internal static class ClusterEndpoints
                 "never" => Sharding.Never,
                 _ => throw json.Invalid("sharding: expected anywhere, prefix or never"),
             },
-        }).ConfigureAwait(false);
-        // A leader of an earlier release would ignore the option.
-        if (request.OwnLocks) call.Ranges.Map.Require(ClusterFeature.OwnLocks);
-        request.RequestId = RequestIdOf(call, request.Name);
-        await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(request).ConfigureAwait(false);
-        call.SendNoContent();
+        };
+        if (json.Flag("ownLocks") is { } ownsLocks) request.OwnLocks = ownsLocks;
+        return request;
     }
 
     /// <summary>Clients derive their lock names from the response, even from a 404, so it is linearizable.</summary>
@@ -70,8 +77,10 @@ internal static class ClusterEndpoints
 
     public static async Task DropKeyspaceAsync(HttpCall call)
     {
-        var request = await call.ReadJsonAsync(_ => new DropKeyspaceRequest { Name = call.Target.Keyspace })
-            .ConfigureAwait(false);
+        var request = await call.ReadJsonAsync(json => new DropKeyspaceRequest
+        {
+            Name = call.Target.Keyspace, KeepGrants = json.Flag("keepGrants") ?? false,
+        }).ConfigureAwait(false);
         request.RequestId = RequestIdOf(call, request.Name);
         while (await call.CallAsync<DropKeyspaceRequest, DropKeyspaceResponse>(request)
             .ConfigureAwait(false) is { Done: false } progress)

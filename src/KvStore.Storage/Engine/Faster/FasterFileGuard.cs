@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
-/// Restores the files of an open store that were deleted from outside (docs/internals/formats/engine.md). No read or
-/// write of an open file fails after its deletion, but its content would be lost when the store closes. Thread-safe.
+/// Restores the files of an open store that were deleted or replaced from outside (docs/internals/formats/engine.md).
+/// No read or write of such a file fails, but its content would be lost when the store closes. Thread-safe.
 /// </summary>
 internal sealed class FasterFileGuard(LogFileSet files, KeptCheckpoint checkpoint, FasterOptions options,
     ILogger logger) : IDisposable
@@ -21,8 +21,8 @@ internal sealed class FasterFileGuard(LogFileSet files, KeptCheckpoint checkpoin
     /// <summary>1 from the tick of the timer until its check has ended.</summary>
     private int _isCheckQueued;
 
-    /// <inheritdoc cref="FasterOptions.IdentityFile"/>
-    private bool IsWiped => options.IdentityFile is { } identity && !_fileSystem.FileExists(identity);
+    /// <inheritdoc cref="FasterOptions.IsDirectoryGone"/>
+    private bool IsWiped => options.IsDirectoryGone();
 
     /// <summary>Opens the log files, and starts the periodic check.</summary>
     public void Start()

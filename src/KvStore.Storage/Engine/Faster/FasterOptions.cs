@@ -40,10 +40,9 @@ public sealed record FasterOptions
     /// </summary>
     public TimeSpan? FileCheckInterval { get; init; }
     /// <summary>
-    /// The path of a file without which the node cannot start. Once it is deleted, the data directory counts as wiped,
-    /// and no store restores its files.
+    /// Returns whether the data directory was wiped, or now belongs to another node. No store restores its files then.
     /// </summary>
-    public string? IdentityFile { get; init; }
+    public Func<bool> IsDirectoryGone { get; init; } = static () => false;
     /// <summary>
     /// The maximum number of log files that all stores of a factory keep open so that they can restore them. Further
     /// files are opened only when they are read or written.

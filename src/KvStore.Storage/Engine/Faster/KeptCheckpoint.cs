@@ -4,14 +4,16 @@ namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Keeps the manifest of a store's last checkpoint in memory, and its state and metadata open, so that they can be
-/// restored if they are deleted. A start can rebuild the checkpoint's other files. Thread-safe.
+/// restored if they are deleted or replaced. A start can rebuild the checkpoint's other files. Thread-safe.
 /// </summary>
 internal sealed class KeptCheckpoint(IFileSystem fileSystem, string directory) : IDisposable
 {
-    /// <summary>Guards the next two fields, and the writes of the manifest.</summary>
+    /// <summary>Guards the next three fields, and the writes of the manifest.</summary>
     private readonly Lock _lock = new();
     private FasterManifest? _manifest;
     private List<(string Path, IFile File)> _open = [];
+    /// <summary>Set when a file is restored, because the directory may be a copy from before the checkpoint.</summary>
+    private bool _isManifestSuspect;
 
     /// <summary>Keeps a checkpoint instead of the previous one.</summary>
     /// <param name="makeCurrent">Runs once the files are open. If it fails, the previous checkpoint is kept.</param>
@@ -44,18 +46,21 @@ internal sealed class KeptCheckpoint(IFileSystem fileSystem, string directory) :
             for (var i = 0; i < _open.Count; i++)
             {
                 var (path, deleted) = _open[i];
-                if (fileSystem.FileExists(path)) continue;
+                if (fileSystem.FileExists(path) && !deleted.IsReplaced) continue;
 
+                _isManifestSuspect = true;
                 _open[i] = (path, Restore(path, deleted));
                 deleted.Dispose();
                 restored(path);
             }
 
             var manifestPath = $"{directory}/{FasterManifest.FileName}";
-            if (_manifest is null || fileSystem.FileExists(manifestPath)) return;
+            var isMissing = !fileSystem.FileExists(manifestPath);
+            if (_manifest is null || !(isMissing || _isManifestSuspect)) return;
 
             _manifest.Write(fileSystem, directory);
-            restored(manifestPath);
+            _isManifestSuspect = false;
+            if (isMissing) restored(manifestPath);
         }
     }
 

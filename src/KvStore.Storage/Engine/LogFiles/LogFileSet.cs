@@ -107,17 +107,23 @@ internal sealed class LogFileSet : IDisposable
         foreach (var number in List(suffix: "").Union(List(CompressedSuffix)).Order()) KeepOpen(number);
     }
 
-    /// <summary>Returns the open files that are not in the directory, which may have just been replaced.</summary>
+    /// <summary>
+    /// Returns the open files that the directory lacks, or in whose place it has another file. The log itself may have
+    /// just replaced them.
+    /// </summary>
     public List<int> FindDeleted()
     {
-        int[] open;
-        lock (_lock) open = [.. _open.Keys];
+        KeyValuePair<int, LogFile>[] open;
+        lock (_lock) open = [.. _open];
 
         var names = FileSystem.List(Directory).ToHashSet();
-        return [.. open.Where(number => !names.Contains(Path.GetFileName(PathOf(number)))).Order()];
+        var deleted = open.Where(each => IsMissing(each.Key) || each.Value.File.IsReplaced);
+        return [.. deleted.Select(each => each.Key).Order()];
+
+        bool IsMissing(int number) => !names.Contains(Path.GetFileName(PathOf(number)));
     }
 
-    /// <summary>Writes an open file again if it was deleted, and returns whether it has done so.</summary>
+    /// <summary>Writes an open file again if it was deleted or replaced, and returns whether it did so.</summary>
     /// <param name="reserveBytes">The disk space that must stay free.</param>
     public bool Restore(int number, long reserveBytes)
     {
@@ -126,7 +132,7 @@ internal sealed class LogFileSet : IDisposable
         if (FindOpen(number) is not { } deleted) return false;
 
         var path = PathOf(number, deleted is CompressedLogFile ? CompressedSuffix : "");
-        if (FileSystem.FileExists(path)) return false;
+        if (FileSystem.FileExists(path) && !deleted.File.IsReplaced) return false;
         if (AvailableBytes() < reserveBytes + deleted.File.Length)
             throw new DiskFullException($"the disk has no room for a copy of {path}");
 

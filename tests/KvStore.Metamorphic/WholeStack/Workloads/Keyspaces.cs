@@ -33,7 +33,7 @@ internal sealed class Keyspaces(StackWorld world) : Workload(world)
         var (client, name) = (caller.Client, _names[caller]);
         var options = new KvKeyspaceOptions { IfNotExists = true, OwnLocks = World.Random.Chance(50) };
         // An unfinished drop keeps the name, and an existing keyspace may have another lock scope.
-        var mayConflict = _mayBeDropping.TryGetValue(name, out var isDropping) && (isDropping || options.OwnLocks);
+        var mayConflict = _mayBeDropping.ContainsKey(name);
         _mayBeDropping.TryAdd(name, false);
         if (await caller.TryAsync($"create {name}", () => client.Keyspaces.CreateAsync(name, options),
             error => mayConflict && error is KvPreconditionFailedException) is not { IsDone: true, Value: var created })
