@@ -161,33 +161,30 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Reads an interval of keys in key order, and fetches pages as the caller enumerates. The keys of each range come
-    /// from one snapshot. Ranges are read one after another, so a scan over several ranges is not a single snapshot.
-    /// Set <see cref="KvScanOptions.Isolation"/> or use <see cref="SnapshotAsync"/> for that.
+    /// Reads an interval of keys in key order, and fetches pages as the caller enumerates. By default, all keys come
+    /// from one snapshot (see <see cref="KvScanOptions.Isolation"/>).
     /// </summary>
+    /// <exception cref="KvCompactedException">The enumeration has outlasted the history of its snapshot. For slow work,
+    /// use <c>ScanPageAsync</c>, whose cursor never expires.</exception>
     public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var pager = Pager(options);
+        var scan = new SnapshotScan(this, options ?? KvScanOptions.Default);
         range = _prefix.Add(range);
         if (KeyIntervals.IsEmpty(range)) return AsyncSequences.Empty<KvEntry>();
-        return _prefix.Strip(options is { Isolation: KvScanIsolation.Snapshot }
-            ? new SnapshotScan(WithoutPrefix(), options).ReadAsync(range, cancellationToken)
-            : pager.ReadAsync(range, cancellationToken));
+        return _prefix.Strip(scan.ReadAsync(range, cancellationToken));
     }
 
     /// <summary>
-    /// Counts the keys in an interval without fetching them. <see cref="KvScanOptions.Limit"/> is ignored.
+    /// Counts the keys in an interval without fetching them, by default in one snapshot.
+    /// <see cref="KvScanOptions.Limit"/> is ignored.
     /// </summary>
     public Task<long> CountAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var pager = Pager(options);
+        var scan = new SnapshotScan(this, options ?? KvScanOptions.Default);
         range = _prefix.Add(range);
-        if (KeyIntervals.IsEmpty(range)) return Task.FromResult(0L);
-        return options is { Isolation: KvScanIsolation.Snapshot }
-            ? new SnapshotScan(WithoutPrefix(), options).CountAsync(range, cancellationToken)
-            : pager.CountAsync(range, cancellationToken);
+        return KeyIntervals.IsEmpty(range) ? Task.FromResult(0L) : scan.CountAsync(range, cancellationToken);
     }
 
     /// <summary>
@@ -328,7 +325,7 @@ public sealed class KvKeyspace : IKvKeyspace
         if (!_prefix.IsEmpty)
             return PrefixedSnapshot.WrapAsync(WithoutPrefix().SnapshotAsync(
                 (ranges ?? [KvRange.All]).Select(_prefix.Add), options, cancellationToken), _prefix);
-        return KeyspaceSnapshot.TakeAsync(_client, this, ranges ?? [KvRange.All], _client.TimeoutOf(options?.Timeout),
+        return KeyspaceSnapshot.TakeAsync(this, ranges ?? [KvRange.All], _client.TimeoutOf(options?.Timeout),
             cancellationToken);
     }
 
@@ -363,12 +360,12 @@ public sealed class KvKeyspace : IKvKeyspace
 
     private KvKeyspace WithoutPrefix() => new(_client, Name, KeyPrefix.None);
 
-    /// <summary>Creates the pager of a scan. A revision other than 0 requires an interval within one range.</summary>
-    internal ScanPager Pager(KvScanOptions? options, ulong revision = 0)
+    /// <summary>Creates the pager of a scan. A snapshot must cover the intervals that the pager reads.</summary>
+    internal ScanPager Pager(KvScanOptions? options, IReadOnlyList<WatchPosition>? snapshot = null)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
         options = CallOptionChecks.Checked(options ?? new KvScanOptions());
-        return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout), revision);
+        return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout), snapshot);
     }
 
     /// <summary>

@@ -26,16 +26,15 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.GetAsync(key, null, cancellationToken);
 
     /// <summary>
-    /// Reads several keys concurrently. The reads are independent, so use <c>GetManyAsync</c> to read several keys from
-    /// one snapshot.
+    /// Reads several keys from one snapshot, like <c>GetManyAsync</c> and with its limits. With a revision or another
+    /// consistency level than the default, each key is read independently.
     /// </summary>
     /// <param name="keys">The client or keyspace.</param>
     /// <param name="many">The keys to read, which may contain duplicates.</param>
     /// <param name="options">The options of each read, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>
-    /// <exception cref="KvException">A read failed as described for <see cref="KvKeyspace.GetAsync"/>. The first error
-    /// in the order of the keys is thrown.</exception>
+    /// <exception cref="KvException">A read failed as described for <see cref="KvKeyspace.GetAsync"/>.</exception>
     public static Task<IReadOnlyList<KvEntry?>> GetAsync(this IKvOperations keys, IEnumerable<KvBytes> many,
         KvReadOptions? options = null, CancellationToken cancellationToken = default)
     {

@@ -8,8 +8,8 @@ public static class KvPagingExtensions
 {
     /// <summary>
     /// Reads one page of an interval. The cursor is a position in key order, so any process can use it, also after
-    /// ranges have been split or moved. Each call is a new scan: a key that exists throughout is returned exactly once,
-    /// and a key that is written between two calls is returned if it lies after the cursor.
+    /// ranges have been split or moved. Each call reads a new snapshot: a key that exists throughout is returned
+    /// exactly once, and a key that is written between two calls is returned if it lies after the cursor.
     /// </summary>
     /// <param name="keys">The keyspace, snapshot or transaction to read.</param>
     /// <param name="range">The interval. No cursor, not even a forged one, can select a key outside it.</param>

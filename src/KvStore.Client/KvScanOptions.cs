@@ -3,7 +3,9 @@ namespace KvStore.Client;
 /// <summary>Options of a scan.</summary>
 public sealed record KvScanOptions
 {
-    /// <summary>The consistency level. All pages of a range come from the snapshot of its first page.</summary>
+    private readonly KvScanIsolation? _isolation;
+
+    /// <summary>The consistency level. The default is <see cref="KvConsistency.Linearizable"/>.</summary>
     public KvConsistency Consistency { get; init; } = KvConsistency.Linearizable;
 
     /// <summary>
@@ -11,8 +13,15 @@ public sealed record KvScanOptions
     /// </summary>
     public TimeSpan MaxStaleness { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether an interval over several ranges is read from one snapshot. By default it is not.</summary>
-    public KvScanIsolation Isolation { get; init; }
+    /// <summary>
+    /// Whether an interval over several ranges is read from one snapshot. By default it is, except in a bounded or
+    /// stale read, because a snapshot needs the leaders of all its ranges.
+    /// </summary>
+    public KvScanIsolation Isolation
+    {
+        get => _isolation ?? (AcceptsStaleness ? KvScanIsolation.PerRange : KvScanIsolation.Snapshot);
+        init => _isolation = value;
+    }
 
     /// <summary>The order of the keys. The default is ascending.</summary>
     public KvScanOrder Order { get; init; }
@@ -30,6 +39,12 @@ public sealed record KvScanOptions
     /// The timeout of each page, including all retries, or null for <see cref="KvClientOptions.Timeout"/>.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    internal static KvScanOptions Default { get; } = new();
+
+    internal bool AcceptsStaleness => Consistency is KvConsistency.Bounded or KvConsistency.Stale;
+
+    internal bool HasDefaultIsolation => _isolation is null;
 }
 
 /// <summary>The order of a scan.</summary>

@@ -27,8 +27,8 @@ public static class KvValueExtensions
         CancellationToken cancellationToken) => keys.GetAsync<T>(key, null, cancellationToken);
 
     /// <summary>
-    /// Reads several keys concurrently, and deserializes their values. The reads are independent, so use a snapshot or
-    /// a transaction to read several keys at one revision.
+    /// Reads several keys from one snapshot, and deserializes their values. With a revision or another consistency
+    /// level than the default, each key is read independently.
     /// </summary>
     /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>
     /// <exception cref="KvSerializationException">A value is not a <typeparamref name="T"/>.</exception>

@@ -44,8 +44,8 @@ internal sealed class KeyCommands(Connection connection)
         return swap.Swapped ? swap.Revision : throw new KvPreconditionFailedException("The key has another revision.");
     }
 
-    public async Task<string?> GetAsync(string key, string consistency = "linearizable") => await Client.GetStringAsync(
-        key, new KvReadOptions { Consistency = Enum.Parse<KvConsistency>(consistency, ignoreCase: true) });
+    public async Task<string?> GetAsync(string key, string? consistency = null) => await Client.GetStringAsync(key,
+        consistency is null ? null : new KvReadOptions { Consistency = Enum.Parse<KvConsistency>(consistency, true) });
 
     public async Task<bool> DeleteAsync(string key) => (await Client.DeleteAsync(key)).Existed;
 
@@ -64,10 +64,10 @@ internal sealed class KeyCommands(Connection connection)
         return await Client.GetValueAsync<JsonElement>(key);
     }
 
-    public async Task<string[]> ScanAsync(string prefix, long limit = 0, bool reverse = false)
+    public async Task<string[]> ScanAsync(string prefix, long limit = 0, bool reverse = false, int pageSize = 0)
     {
         var order = reverse ? KvScanOrder.Descending : KvScanOrder.Ascending;
-        return await Client.ScanAsync(prefix, new KvScanOptions { PageSize = 3, Limit = limit, Order = order })
+        return await Client.ScanAsync(prefix, new KvScanOptions { PageSize = pageSize, Limit = limit, Order = order })
             .Select(entry => entry.KeyText).ToArrayAsync();
     }
 

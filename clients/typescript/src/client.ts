@@ -10,11 +10,13 @@ import {
 } from "./operations.js";
 import type {
   CallOptions, ClientOptions, DropKeyspaceOptions, Expiry, FenceOptions, IncrementOptions, KeyspaceOptions, PageOptions,
-  PutOptions, Range, ReadOptions, ScanOptions, WatchOptions, WriteOptions,
+  PutOptions, Range, RangeReadOptions, ReadOptions, ScanOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
-import { checkDeletion, checkRange, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
+import {
+  checkDeletion, checkRange, extentOf, getEntry, keyPath, readCall, readPage, readPages, revisionOf,
+} from "./reads.js";
 import { Scheduler } from "./scheduler.js";
 import { Index, readStatus, type IndexStatus, type StatusJson } from "./secondary-index.js";
 import { readSnapshot } from "./snapshot-read.js";
@@ -143,32 +145,31 @@ export class Client implements AsyncDisposable {
     return this.transaction(tx => incrementClearingTtl(tx, key, delta), options);
   }
 
-  /**
-   * Yields the entries of a range in key order, or all entries if there is no argument. The pages are not one
-   * snapshot; use a transaction for that.
-   */
+  /** Yields the entries of a range from one snapshot in key order, or all entries if there is no argument. */
   async *scan(...args: [range?: Range, options?: ScanOptions]): AsyncGenerator<Entry, void> {
     for await (const page of readPages(this.#transport, rangeOf(args), args[1] ?? {}))
       for (const item of page.items) yield this.#transport.prefix.entry(item);
   }
 
-  /** Returns one page of a range, for example for an API that its own callers page through. */
+  /** Returns one page of a range from a new snapshot, for example for an API that its own callers page through. */
   async page(range: Range, options: PageOptions = {}): Promise<Page> {
     const { items, cursor } = await readPage(this.#transport, checkRange(range), options);
     return { entries: items.map(item => this.#transport.prefix.entry(item)), cursor };
   }
 
   /** Yields the distinct prefixes that end at the first delimiter after `prefix`, like subdirectories. */
-  async *prefixes(prefix: Bytes, delimiter: Bytes = "/", options: ReadOptions = {}): AsyncGenerator<Uint8Array, void> {
+  async *prefixes(prefix: Bytes, delimiter: Bytes = "/", options: RangeReadOptions = {}):
+    AsyncGenerator<Uint8Array, void> {
     const range = checkRange({ prefix });
     for await (const page of readPages(this.#transport, range, { ...options, keysOnly: true }, delimiter))
       for (const item of page.prefixes ?? []) yield this.#transport.prefix.remove(readBytes(item, "prefix"));
   }
 
-  /** Returns the number of keys in a range, or of all keys if there is no argument. */
-  async count(...args: [range?: Range, options?: ReadOptions]): Promise<number> {
-    const query = keyQuery({ ...this.#transport.prefix.addToRange(rangeOf(args)) });
-    const call = readCall("count", `${this.#transport.keyspace}/count`, args[1] ?? {}, query);
+  /** Counts the keys of a range in one snapshot, or all keys if there is no argument. */
+  async count(...args: [range?: Range, options?: RangeReadOptions]): Promise<number> {
+    const options = args[1] ?? {};
+    const query = { ...keyQuery({ ...this.#transport.prefix.addToRange(rangeOf(args)) }), snapshot: extentOf(options) };
+    const call = readCall("count", `${this.#transport.keyspace}/count`, options, query);
     return (await this.#transport.json<{ count: number }>(call)).count;
   }
 

@@ -4,7 +4,7 @@ import type { Entry } from "./entry.js";
 import type { Decimal } from "./json.js";
 import type { CallOptions } from "./options.js";
 import { classOf } from "./platform.js";
-import { paginate, type PageJson } from "./reads.js";
+import { paginate, type PageJson, type SnapshotExtent } from "./reads.js";
 import type { Transport } from "./transport.js";
 import { segment, type Call } from "./wire.js";
 
@@ -26,9 +26,14 @@ export interface QueryOptions extends CallOptions {
   /** The greatest number of records. By default, the query returns all. */
   limit?: number;
   reverse?: boolean;
+  /**
+   * Whether all records come from one snapshot, which is the default. A loop that outlasts the history then throws
+   * `COMPACTED`. With false, each page reads the current state.
+   */
+  snapshot?: boolean;
 }
 
-export interface QueryPageOptions extends QueryOptions {
+export interface QueryPageOptions extends Omit<QueryOptions, "snapshot"> {
   /** The greatest number of records. The default is 100, and a page has at most 1,000. */
   limit?: number;
   /** The cursor of the previous page, which had the same filter and direction. */
@@ -68,10 +73,13 @@ export class IndexReader {
     return undefined;
   }
 
-  /** Yields the records in the order of the index. Outside a transaction, its pages are not one snapshot. */
+  /** Yields the records from one snapshot, in the order of the index. */
   async *query(filter: IndexFilter, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
-    const read = (limit: number, cursor: string | undefined) => this.#page(filter, { ...options, limit, cursor });
-    for await (const page of paginate({ limit: options.limit }, read))
+    const read = (limit: number, cursor?: string, extent?: SnapshotExtent) =>
+      this.#page(filter, { ...options, limit, cursor }, extent);
+    // In a transaction, the commit validates each page.
+    const snapshot = this.#scope ? false : options.snapshot;
+    for await (const page of paginate({ limit: options.limit, snapshot }, read))
       for (const item of page.items) yield this.#transport.prefix.entry(item);
   }
 
@@ -86,8 +94,9 @@ export class IndexReader {
     return (await this.#read<{ count: number }>("count", checkFilter(filter), signal)).count;
   }
 
-  #page(filter: IndexFilter, { limit, reverse, cursor, signal }: QueryPageOptions): Promise<PageJson> {
-    return this.#read("query", { ...checkFilter(filter), limit, reverse, cursor }, signal);
+  #page(filter: IndexFilter, { limit, reverse, cursor, signal }: QueryPageOptions, snapshot?: SnapshotExtent):
+    Promise<PageJson> {
+    return this.#read("query", { ...checkFilter(filter), limit, reverse, cursor, snapshot }, signal);
   }
 
   async #read<T>(action: string, members: object, signal = this.#scope?.signal): Promise<T> {

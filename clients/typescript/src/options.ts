@@ -87,7 +87,16 @@ export interface Range {
   end?: Bytes;
 }
 
-export interface ScanOptions extends ReadOptions {
+export interface RangeReadOptions extends ReadOptions {
+  /**
+   * Whether all keys come from one snapshot, which is the default. A loop that outlasts the history then throws
+   * `COMPACTED`. With false, each page reads the current state of its ranges, one after another. A bounded or stale
+   * read of several ranges does so too.
+   */
+  snapshot?: boolean;
+}
+
+export interface ScanOptions extends RangeReadOptions {
   /** The greatest number of entries. By default, the scan returns all. */
   limit?: number;
   reverse?: boolean;

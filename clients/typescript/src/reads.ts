@@ -2,7 +2,7 @@ import { copy, toBase64Url, toBytes, type Bytes, type BytesMember } from "./byte
 import type { Reply } from "./connector.js";
 import { Entry, type EntryJson } from "./entry.js";
 import type { Operation } from "./operations.js";
-import type { PageOptions, Range, ReadOptions, ScanOptions } from "./options.js";
+import type { PageOptions, Range, RangeReadOptions, ReadOptions, ScanOptions } from "./options.js";
 import { classOf } from "./platform.js";
 import type { Transport } from "./transport.js";
 import { keyQuery, type Call, type Query } from "./wire.js";
@@ -67,25 +67,45 @@ export function revisionOf(reply: Reply): string {
   return /\d+/.exec(reply.header("etag") ?? "")?.[0] as string;
 }
 
-export function readPage(transport: Transport, range: Range, options: PageOptions, delimiter?: Bytes):
-  Promise<PageJson> {
+/** The keys that come from one snapshot: those of all pages, of one range, or by default of one page. */
+export type SnapshotExtent = "all" | "range" | undefined;
+
+export function extentOf({ snapshot }: RangeReadOptions): SnapshotExtent {
+  return snapshot === false ? "range" : undefined;
+}
+
+export function readPage(transport: Transport, range: Range, options: PageOptions, delimiter?: Bytes,
+  snapshot = extentOf(options)): Promise<PageJson> {
   const { reverse, keysOnly, cursor, limit } = options;
-  const query = { ...keyQuery({ ...transport.prefix.addToRange(range), delimiter }), reverse, keysOnly, cursor, limit };
+  const keys = keyQuery({ ...transport.prefix.addToRange(range), delimiter });
+  const query = { ...keys, reverse, keysOnly, cursor, limit, snapshot };
   return transport.json(readCall("scan", `${transport.keyspace}/keys`, options, query));
 }
 
 export function readPages(transport: Transport, range: Range, options: ScanOptions, delimiter?: Bytes):
   AsyncGenerator<PageJson, void> {
-  return paginate(options, (limit, cursor) => readPage(transport, range, { ...options, cursor, limit }, delimiter));
+  return paginate(options,
+    (limit, cursor, extent) => readPage(transport, range, { ...options, cursor, limit }, delimiter, extent));
 }
 
-/** Follows the cursors until the pages have `limit` items together. */
-export async function* paginate({ limit = Infinity, pageSize = 1000 }: Pick<ScanOptions, "limit" | "pageSize">,
-  read: (size: number, cursor: string | undefined) => Promise<PageJson>): AsyncGenerator<PageJson, void> {
+/** Follows the cursors until the pages have `limit` items together. With `snapshot`, they hold one snapshot. */
+export async function* paginate(options: Pick<ScanOptions, "limit" | "pageSize" | "snapshot">,
+  read: (size: number, cursor?: string, extent?: SnapshotExtent) => Promise<PageJson>): AsyncGenerator<PageJson, void> {
+  const { limit = Infinity, pageSize = 1000, snapshot = true } = options;
   if (!(limit >= 0)) throw new RangeError(`The limit is ${limit}. Expected 0 or more.`);
+
+  if (snapshot && limit > 0 && limit <= pageSize) {
+    // A limit that one page satisfies needs no snapshot of the remaining keys.
+    const page = await read(limit);
+    if (page.items.length === limit || page.cursor === undefined) {
+      yield page;
+      return;
+    }
+  }
+
   let cursor: string | undefined;
   for (let left = limit; left > 0;) {
-    const page = await read(Math.min(left, pageSize), cursor);
+    const page = await read(Math.min(left, pageSize), cursor, snapshot ? "all" : undefined);
     yield page;
     cursor = page.cursor;
     left = cursor === undefined ? 0 : left - page.items.length;

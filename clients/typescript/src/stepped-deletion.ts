@@ -28,7 +28,8 @@ export async function deleteInSteps(transport: Transport, range: Range, signal: 
   let deleted = 0;
 
   for (let rest = range, limit = stepKeysMax, reverse = false; ;) {
-    const { items, cursor } = await readPage(transport, rest, { limit, reverse, keysOnly: true, signal });
+    const listing = { limit, reverse, keysOnly: true, snapshot: false, signal };
+    const { items, cursor } = await readPage(transport, rest, listing);
     if (items.length === 0) return deleted;
     if (reverse) items.reverse();
     const step = { start: keyOf(items[0]), end: new Uint8Array([...keyOf(items.at(-1)), 0]) };

@@ -128,7 +128,7 @@ export class Transaction {
       !("setTtl" in write) && id.startsWith(prefix) && id >= start && (!end || id < end));
     const entries = new Map<string, Entry | undefined>();
     // Each buffered write can hide one stored entry.
-    const stored = { reverse, limit: limit + writes.length, signal: this.#signal };
+    const stored = { reverse, limit: limit + writes.length, snapshot: false, signal: this.#signal };
     for await (const page of readPages(this.#transport, keys, stored)) {
       this.#conditions.push({ unchanged: page.readToken });
       for (const entry of page.items.map(item => this.#transport.prefix.entry(item)))

@@ -7,6 +7,7 @@ import {
   type Entry, type IndexField, type IndexFilter, type Job, type Leader, type Leadership, type Lease, type Lock,
   type ReadOptions, type TupleElement, type Update, type Watch,
 } from "@kvstore/client";
+import { iteratorCommands } from "./iterators.js";
 import { openTransactionCommands } from "./open-transactions.js";
 
 /** The named arguments of all commands. Times are seconds. */
@@ -14,6 +15,7 @@ interface Options {
   timeout?: number; attempt_timeout?: number | null; keyspace?: string; authority?: string; user?: string;
   password?: string; revision?: number; ttl?: number; keep_ttl?: boolean; lease?: string; limit?: number;
   fence?: { lock: string; token: number }; consistency?: ReadOptions["consistency"]; reverse?: boolean; cursor?: string;
+  page_size?: number;
   note?: string; throws?: boolean; after?: string; wait?: number; delay?: number; max_attempts?: number;
   retry_delay?: number; deliveries?: number; time_zone?: string; runs_all?: boolean;
 }
@@ -64,8 +66,8 @@ function dataCommands(client: () => Client) {
     increment: (key: string) => client().increment(key),
     reserve: (key: string, max: number) => client().update(key, { increment: 1, max }).then(entry => entry.text),
     merge: (key: string, mergePatch: object) => client().update(key, { mergePatch }).then(() => client().getJson(key)),
-    scan: async (prefix: string, { limit, reverse }: Options) =>
-      (await collect(client().scan({ prefix }, { limit, reverse, pageSize: 3 }))).map(entry => entry.keyText),
+    scan: async (prefix: string, { limit, reverse, page_size: pageSize }: Options) =>
+      (await collect(client().scan({ prefix }, { limit, reverse, pageSize }))).map(entry => entry.keyText),
     async page(prefix: string, limit: number, { cursor }: Options) {
       const page = await client().page({ prefix }, { limit, cursor });
       return [page.entries.map(entry => entry.keyText), page.cursor];
@@ -416,6 +418,7 @@ function newCommands() {
   return {
     ...dataCommands(client),
     ...indexCommands(client),
+    ...iteratorCommands(client),
     ...recordCommands(client),
     ...coordinationCommands(client, held),
     ...jobCommands(client, held),
@@ -423,7 +426,7 @@ function newCommands() {
     connect(endpoints: string[], { timeout, attempt_timeout, keyspace, authority, user, password = "" }: Options) {
       kv = new Client(endpoints, {
         timeoutMs: ms(timeout), attemptTimeoutMs: ms(attempt_timeout), keyspace, authorityFile: authority,
-        credentials: user ? { name: user, password } : undefined, spread: false, logger,
+        credentials: user ? { name: user, password } : undefined, logger,
       });
     },
     connect_string: (text: string) => void (kv = new Client(text, { logger })),

@@ -103,7 +103,7 @@ internal sealed class LinkProbe(NemesisContext context) : IDisposable
         await Task.WhenAll(keys.Select(ByteString.CopyFromUtf8).Select(async key =>
         {
             await kv.PutAsync(new() { Key = key, Value = ByteString.CopyFromUtf8(Value) }, cancellationToken: token);
-            await kv.ScanAsync(new() { Start = key, Limit = 1 }, cancellationToken: token);
+            await kv.ScanAsync(new() { Start = key, Limit = 1, PerRange = true }, cancellationToken: token);
         }));
         var status = await context.Leaders.StatusAsync(node, LeaseTime);
         if (status is not { Ready: true })

@@ -79,7 +79,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         _client.Cluster.PrepareRestoreWithEtcdAsync(revision, leases, etcdRevisions, cancellationToken);
 
     public async Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
-        await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix), cancellationToken).ConfigureAwait(false);
+        await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix),
+            new KvScanOptions { Isolation = KvScanIsolation.PerRange }, cancellationToken).ConfigureAwait(false);
 
     public IAsyncEnumerable<KvEntry> ScanAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
         _client.Keyspace(keyspace).ScanAsync(KvRange.Prefix(prefix), null, cancellationToken);

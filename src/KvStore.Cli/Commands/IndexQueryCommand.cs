@@ -13,7 +13,7 @@ internal static class IndexQueryCommand
     {
         var command = CommandBuilder.New("query",
             "Prints the keys and values of the matching records in the order of the index, separated by a tab. The "
-            + "bounds apply to the field after the given values. Each page of up to 1,000 records is consistent.",
+            + "bounds apply to the field after the given values. All records come from one snapshot.",
             "kvctl index query users/ email ann@example.com");
         var index = new IndexArguments(command);
         var values = new Argument<string[]>("VALUE")
@@ -30,8 +30,12 @@ internal static class IndexQueryCommand
         var keysOnly = new Option<bool>("--keys-only") { Description = "Print keys without their values" };
         var count = new Option<bool>("--count") { Description = "Print only the number of records" };
         var reverse = new Option<bool>("--reverse") { Description = "Print in descending order" };
-        foreach (var option in (Option[])[from, after, through, before, startsWith, limit, keysOnly, count, reverse])
-            command.Add(option);
+        var noSnapshot = new Option<bool>("--no-snapshot")
+        {
+            Description = "Read each page of 1,000 records from a new snapshot, so that the query cannot expire",
+        };
+        Option[] options = [from, after, through, before, startsWith, limit, keysOnly, count, reverse, noSnapshot];
+        foreach (var option in options) command.Add(option);
         var consistency = new Option<KvConsistency>("--consistency")
         {
             Description = "A standby serves only stale queries. Default: linearizable", HelpName = "linearizable|stale",
@@ -55,10 +59,18 @@ internal static class IndexQueryCommand
                 Order = parsed.GetValue(reverse) ? KvScanOrder.Descending : KvScanOrder.Ascending,
             };
             if (parsed.GetValue(count))
+            {
                 ScanCommand.PrintCount(await client.Indexes.CountAsync(prefix, name, query, token), context);
-            else
-                await ScanCommand.PrintAsync(ReadAsync(client, prefix, name, query, parsed.GetValue(limit), token),
-                    parsed.GetValue(keysOnly) ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues, context);
+                return;
+            }
+
+            var wanted = parsed.GetValue(limit) is > 0 and var given ? given : long.MaxValue;
+            query = query with { Size = (int)Math.Min(wanted, PageSize) };
+            var records = parsed.GetValue(noSnapshot)
+                ? ReadPagesAsync(client.Indexes, prefix, name, query, token)
+                : await OpenSnapshotAsync(client.Indexes, prefix, name, query, wanted, token);
+            await ScanCommand.PrintAsync(wanted <= int.MaxValue ? records.Take((int)wanted) : records,
+                parsed.GetValue(keysOnly) ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues, context);
 
             KvKeyPart? Bound(Option<string?> option) =>
                 parsed.GetValue(option) is { } text ? (KvKeyPart)text : (KvKeyPart?)null;
@@ -68,17 +80,27 @@ internal static class IndexQueryCommand
     private static Option<string?> Value(string name, string description) =>
         new(name) { Description = description, HelpName = "VALUE" };
 
-    private static async IAsyncEnumerable<KvEntry> ReadAsync(KvClient client, KvBytes prefix, string name,
-        KvIndexQuery query, long limit, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>A limit that one page satisfies needs no snapshot of the remaining records.</summary>
+    private static async Task<IAsyncEnumerable<KvEntry>> OpenSnapshotAsync(IKvIndexes indexes, KvBytes prefix,
+        string name, KvIndexQuery query, long limit, CancellationToken cancellationToken)
     {
-        var left = limit > 0 ? limit : long.MaxValue;
+        if (limit <= PageSize)
+        {
+            var page = await indexes.QueryAsync(prefix, name, query, cancellationToken);
+            if (page.Items.Count == limit || page.NextCursor is null) return page.Items.ToAsyncEnumerable();
+        }
+        return indexes.ScanAsync(prefix, name, query, cancellationToken);
+    }
+
+    private static async IAsyncEnumerable<KvEntry> ReadPagesAsync(IKvIndexes indexes, KvBytes prefix, string name,
+        KvIndexQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
         do
         {
-            var page = await client.Indexes
-                .QueryAsync(prefix, name, query with { Size = (int)Math.Min(left, PageSize) }, cancellationToken);
+            var page = await indexes.QueryAsync(prefix, name, query, cancellationToken);
             foreach (var record in page.Items) yield return record;
-            (left, query) = (left - page.Items.Count, query with { Cursor = page.NextCursor });
+            query = query with { Cursor = page.NextCursor };
         }
-        while (left > 0 && query.Cursor is not null);
+        while (query.Cursor is not null);
     }
 }

@@ -9,8 +9,6 @@ internal static class ScanCommand
 {
     internal sealed record Options(KvRange Range, KvScanOptions Scan, ScanOutput Output)
     {
-        public bool FromSnapshot { get; init; }
-
         /// <summary>Null for a plain scan, which may span ranges.</summary>
         public KvQueryOptions? Query { get; init; }
 
@@ -37,14 +35,19 @@ internal static class ScanCommand
         var reverse = new Option<bool>("--reverse") { Description = "Scan in descending key order" };
         var snapshot = new Option<bool>("--snapshot")
         {
-            Description = "Read all ranges from one consistent snapshot; requires cluster version 3",
+            Description = "Read all ranges from one snapshot, which is the default",
+        };
+        var noSnapshot = new Option<bool>("--no-snapshot")
+        {
+            Description = "Read the ranges one after another, as bounded and stale reads do",
         };
         var (flags, queryFlags) = (new ReadFlags(), new QueryFlags());
         var command =
-            CommandBuilder.New("scan", "Prints keys and values in key order, separated by a tab.",
+            CommandBuilder.New("scan", "Prints keys and values from one snapshot in key order, separated by a tab.",
                 "kvctl scan user/ --limit 10");
         prefix.AddTo(command);
-        foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse, snapshot]) command.Add(option);
+        foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse, snapshot, noSnapshot])
+            command.Add(option);
         queryFlags.AddTo(command);
         flags.AddTo(command);
         command.Validators.Add(result =>
@@ -52,6 +55,8 @@ internal static class ScanCommand
             if (prefix.IsGiven(result) && (result.GetValue(start) is not null || result.GetValue(end) is not null))
                 result.AddError("PREFIX cannot be combined with --start or --end");
             if (result.GetValue(limit) < 0) result.AddError("--limit must not be negative");
+            if (result.GetValue(snapshot) && result.GetValue(noSnapshot))
+                result.AddError("--snapshot cannot be combined with --no-snapshot");
         });
         return builder.Runs(command, (parsed, context, token) =>
         {
@@ -67,6 +72,8 @@ internal static class ScanCommand
                 Content = parsed.GetValue(keysOnly) ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues,
                 Order = parsed.GetValue(reverse) ? KvScanOrder.Descending : KvScanOrder.Ascending,
             };
+            if (parsed.GetValue(snapshot)) scan = scan with { Isolation = KvScanIsolation.Snapshot };
+            if (parsed.GetValue(noSnapshot)) scan = scan with { Isolation = KvScanIsolation.PerRange };
             var range = prefix.Read(parsed) is { Length: > 0 } p
                 ? KvRange.Prefix(context.Keys.Read(p))
                 : new KvRange(context.Keys.Read(parsed.GetValue(start) ?? ""),
@@ -74,10 +81,9 @@ internal static class ScanCommand
             var output = parsed.GetValue(count) ? ScanOutput.Count : ScanOutput.Entries;
             var options = new Options(range, scan, output)
             {
-                FromSnapshot = parsed.GetValue(snapshot), Query = queryFlags.Read(parsed, scan),
-                ReportsTotal = parsed.GetValue(queryFlags.Total),
+                Query = queryFlags.Read(parsed, scan), ReportsTotal = parsed.GetValue(queryFlags.Total),
             };
-            return options is { FromSnapshot: true, Query: not null }
+            return parsed.GetValue(snapshot) && options.Query is not null
                 ? throw new CommandException(ExitCode.Usage,
                     "--snapshot cannot be combined with --revision, --sort-by, --total or a revision filter")
                 : RunAsync(options, context, token);
@@ -88,8 +94,6 @@ internal static class ScanCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
-        var snapshot = options.FromSnapshot
-            ? await client.SnapshotAsync(options.Range, cancellationToken) : null;
         var found = options.Query is not { } query ? null
             : await client.QueryAsync(options.Range, query with { CountOnly = options.Output == ScanOutput.Count },
                 cancellationToken);
@@ -98,13 +102,11 @@ internal static class ScanCommand
                 $"kvctl: {found!.Count} of {found.TotalCount} keys at revision {found.Revision}");
         if (options.Output == ScanOutput.Count)
         {
-            var count = found?.Count ?? await (snapshot?.CountAsync(options.Range, cancellationToken)
-                ?? client.CountAsync(options.Range, options.Scan, cancellationToken));
+            var count = found?.Count ?? await client.CountAsync(options.Range, options.Scan, cancellationToken);
             PrintCount(count, context);
             return ExitCode.Ok;
         }
         var entries = found?.Entries.ToAsyncEnumerable()
-            ?? snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
             ?? client.ScanAsync(options.Range, options.Scan, cancellationToken);
         await PrintAsync(entries, options.Scan.Content, context);
         return ExitCode.Ok;

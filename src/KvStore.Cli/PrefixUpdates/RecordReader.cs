@@ -38,7 +38,7 @@ internal sealed class RecordReader(KvClient client, PrefixUpdateSettings setting
         if (progress.IsFinished) return page;
 
         var remaining = new KvRange(settings.KeyOf(progress.Next), settings.KeyOf(progress.End));
-        var scan = new KvScanOptions { Limit = settings.PageSize };
+        var scan = new KvScanOptions { Limit = settings.PageSize, Isolation = KvScanIsolation.PerRange };
         var bytes = 0L;
         await foreach (var entry in client.ScanAsync(remaining, scan, cancellationToken))
         {

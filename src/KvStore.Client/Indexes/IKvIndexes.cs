@@ -58,7 +58,7 @@ public interface IKvIndexes
     /// <summary>
     /// Reads a page of records in the order of an index. The page shows one state of the database, and never conflicts
     /// with writes. It ends at about 1 MiB, so it may be short and still have a cursor. Only the last page can be
-    /// empty.
+    /// empty. To read all pages from one state, use <see cref="KvIndexExtensions.ScanAsync"/>.
     /// </summary>
     /// <exception cref="KvInvalidArgumentException">A value does not have the type of its field, or the cursor belongs
     /// to another query.</exception>

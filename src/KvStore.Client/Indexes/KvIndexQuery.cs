@@ -46,4 +46,7 @@ public sealed record KvIndexQuery
     /// values from a command line or a URL. The default is false.
     /// </summary>
     public bool ParsesStrings { get; init; }
+
+    /// <summary>Whether the page's cursor also holds its snapshot.</summary>
+    internal bool KeepsSnapshot { get; init; }
 }

@@ -67,7 +67,8 @@ internal sealed class HeldSnapshotCalls(KvClient client)
         ArgumentNullException.ThrowIfNull(snapshot);
         var (range, revision) = snapshot;
         if (revision == 0 || KeyIntervals.Overlap(keys, range.Keys) is not { } interval) yield break;
-        var pager = new ScanPager(client.Dispatcher, range.Keyspace, new(), client.Options.Timeout, revision);
+        var pager = new ScanPager(client.Dispatcher, range.Keyspace, new(), client.Options.Timeout,
+            [new(interval, range.Id, revision)]);
         await foreach (var entry in pager.ReadAsync(interval, cancellationToken).ConfigureAwait(false))
             yield return entry;
     }

@@ -9,7 +9,10 @@ namespace KvStore.Client.Internal;
 /// </summary>
 internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? options)
 {
-    private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
+    private static readonly KvScanOptions NextKeys = new()
+    {
+        Content = KvScanContent.KeysOnly, Limit = 256, Isolation = KvScanIsolation.PerRange,
+    };
 
     /// <summary>Whether all keys of an interval share the prefix up to the first '/'.</summary>
     public static bool IsInOneUnit(KvRange range) => Unit(range.Start) is { } unit && IsWithin(range, unit);

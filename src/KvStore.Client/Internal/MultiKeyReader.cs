@@ -1,11 +1,34 @@
 using System.Runtime.ExceptionServices;
+using KvStore.Client.Internal.Snapshots;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Reads many keys concurrently.</summary>
+/// <summary>Reads many keys, from one snapshot or independently.</summary>
 internal static class MultiKeyReader
 {
+    /// <summary>
+    /// Reads one snapshot, unless the options need single gets. So does a foreign implementation of the operations,
+    /// such as a fake, which cannot create a transaction.
+    /// </summary>
     public static async Task<IReadOnlyList<KvEntry?>> GetAsync(IKvOperations keys, IEnumerable<KvBytes> many,
+        KvReadOptions? options, CancellationToken cancellationToken)
+    {
+        List<KvBytes> wanted = [.. many.Select(key => (KvBytes)key.ToArray())];
+        var client = keys as KvClient ?? (keys as KvKeyspace)?.Client;
+        var hasDefaults = options is null or { Consistency: KvConsistency.Linearizable, Revision: 0 };
+
+        var readsSnapshot = wanted.Count > 1 && hasDefaults && client is not null && await client
+            .SupportsAsync(ClusterFeature.CrossRange, client.TimeoutOf(options?.Timeout), cancellationToken)
+            .ConfigureAwait(false);
+        var read = readsSnapshot
+            ? new SnapshotRead(keys, options?.Timeout, cancellationToken).ReadAsync(wanted)
+            : GetEachAsync(keys, wanted, options, cancellationToken);
+        return await read.ConfigureAwait(false);
+    }
+
+    /// <summary>Runs one get per key concurrently.</summary>
+    public static async Task<IReadOnlyList<KvEntry?>> GetEachAsync(IKvOperations keys, IEnumerable<KvBytes> many,
         KvReadOptions? options, CancellationToken cancellationToken)
     {
         var reads = many.Select(key => keys.GetAsync(key, options, cancellationToken)).ToArray();

@@ -1,19 +1,22 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transport;
+using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
 /// <summary>
 /// Walks an interval range by range and page by page. All pages of a range come from one snapshot, even if the range is
-/// split or moved in between. With a revision other than 0, all pages are read at that revision.
+/// split or moved in between. If a snapshot is given, each key is read at the revision of its part. The parts are
+/// in key order, and cover the interval.
 /// </summary>
 internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOptions options, TimeSpan timeout,
-    ulong revision = 0)
+    IReadOnlyList<WatchPosition>? snapshot = null)
 {
     public async IAsyncEnumerable<KvEntry> ReadAsync(KvRange range,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -45,6 +48,12 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     public IAsyncEnumerable<ScanPage> ReadPagesAsync(KvRange range, long limit, CancellationToken cancellationToken) =>
         PagesAsync(range, limit, CountOnly.No, cancellationToken);
 
+    public async Task<ScanPage> ReadFirstPageAsync(KvRange range, long limit, CancellationToken cancellationToken)
+    {
+        await foreach (var page in ReadPagesAsync(range, limit, cancellationToken).ConfigureAwait(false)) return page;
+        throw new UnreachableException("Every scan has a first page.");
+    }
+
     public IAsyncEnumerable<ScanPage> CountPagesAsync(KvRange range, CancellationToken cancellationToken) =>
         PagesAsync(range, long.MaxValue, CountOnly.Yes, cancellationToken);
 
@@ -60,10 +69,11 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         bool? hasSeveralSnapshots = null;
         while (true)
         {
-            var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
+            var page = EnterSnapshotPart(cursor)
+                ?? await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
             hasSeveralSnapshots ??= cursor.Part != range;
-            cursor.KeyspaceId = cursor.Route!.KeyspaceId;
-            var covered = KeyIntervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route);
+            cursor.KeyspaceId = cursor.Route?.KeyspaceId;
+            var covered = KeyIntervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route!);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
             yield return new ScanPage(page, covered) { HasSeveralSnapshots = hasSeveralSnapshots.Value };
@@ -80,6 +90,20 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             cursor.Left = cursor.Behind = rest;
             if (cursor.Snapshot is var (keys, _) && KeyIntervals.Overlap(keys, rest) is null) cursor.Snapshot = null;
         }
+    }
+
+    /// <summary>Gives the cursor the revision of its next keys, if the scan reads a given snapshot.</summary>
+    /// <returns>An empty page if their range had never been written, or else null. A node would take the revision 0
+    /// for the newest.</returns>
+    private ScanResponse? EnterSnapshotPart(Cursor cursor)
+    {
+        if (snapshot is null || cursor.Snapshot is not null) return null;
+
+        var remaining = snapshot.Where(each => KeyIntervals.Overlap(each.Interval, cursor.Left) is not null);
+        var part = options.Order == KvScanOrder.Ascending ? remaining.First() : remaining.Last();
+        cursor.Part = KeyIntervals.Clip(cursor.Left, part.Interval);
+        cursor.Snapshot = (cursor.Part, part.Revision);
+        return part.Revision == 0 ? new ScanResponse { Header = new ResponseHeader() } : null;
     }
 
     /// <summary>
@@ -132,7 +156,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     failure = dispatcher.Denials.Confirm(failure, cursor.Route, ref lookup);
                     // If this replica has not yet reached the revision at which another replica served the previous
                     // page, retry the request instead of failing the scan.
-                    var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
+                    var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null
+                        && (snapshot is null || Choice == ReplicaChoice.Any);
                     if ((!failure.IsTransient && !isBehind) || dispatcher.Connections.NeedsAnotherNode(failure))
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
                     if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
@@ -214,7 +239,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             ? (uint)options.MaxStaleness.TotalMilliseconds : 0,
         Resume = cursor.Resume,
         PageBytes = cursor.PageSize.Bytes,
-        Revision = cursor.Resume.IsEmpty && cursor.Snapshot is var (_, taken) ? taken : revision,
+        Revision = (cursor.Resume.IsEmpty || snapshot is not null) && cursor.Snapshot is var (_, taken) ? taken : 0,
         Route = new Route { RangeId = cursor.Route!.RangeId, Epoch = cursor.Route.Epoch },
     };
 
@@ -255,7 +280,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         public KvRange Behind;
         public KvRange Part;
         /// <summary>
-        /// For a range that needs several pages, its keys and the revision at which the first page was read.
+        /// The current part of the given snapshot. Without one, for a range that needs several pages, its keys and the
+        /// revision at which the first page was read.
         /// </summary>
         public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;

@@ -60,6 +60,7 @@ internal sealed class SteppedDeletion(IKvOperations keys, KvWriteOptions? option
         var scan = new KvScanOptions
         {
             Content = KvScanContent.KeysOnly,
+            Isolation = KvScanIsolation.PerRange,
             Limit = limit,
             Order = order,
             Timeout = options?.Timeout,

@@ -1,3 +1,4 @@
+using KvStore.Node.SnapshotReads;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Indexes;
@@ -12,4 +13,7 @@ internal sealed record IndexPage(IReadOnlyList<KeyValue> Records, long Count, Re
 {
     /// <summary>Whether an entry was ignored because its record does not have the entry's values.</summary>
     public bool HasStaleEntry { get; init; }
+
+    /// <summary>The page's snapshot if it covers the whole query, or else null.</summary>
+    public SnapshotRevisions? Snapshot { get; init; }
 }

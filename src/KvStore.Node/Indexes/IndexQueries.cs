@@ -18,13 +18,7 @@ internal sealed class IndexQueries(IndexOperations indexes, ConsistentReads read
     public async Task<IndexPage> QueryAsync(IndexQuery query, MonotonicTime deadline)
     {
         var reader = new QueryReader(query.ReadyIndex ?? await indexes.RequireReadyAsync(query.Index, deadline), query);
-        // A lookup needs no snapshot. A missing entry proves that no record had the values when it was read, and a
-        // record that has the values was the only one when it was read.
-        if (reader.IsLookup
-            && await reads.RunUncheckedAsync(reader.ReadPageAsync, deadline) is { HasStaleEntry: false } found)
-            return await RequireLoadedAsync(query.Index, found, deadline);
-        return await RequireLoadedAsync(query.Index,
-            await reads.RunAsync(reader.PageScope, PageChecksMax, reader.ReadPageAsync, deadline), deadline);
+        return await RequireLoadedAsync(query.Index, await ReadPageAsync(reader, query, deadline), deadline);
     }
 
     public async Task<IndexPage> CountAsync(IndexQuery query, MonotonicTime deadline)
@@ -32,6 +26,23 @@ internal sealed class IndexQueries(IndexOperations indexes, ConsistentReads read
         var reader = new QueryReader(query.ReadyIndex ?? await indexes.RequireReadyAsync(query.Index, deadline), query);
         return await RequireLoadedAsync(query.Index,
             await reads.RunAsync(reader.CountScope, CountChecksMax, reader.CountAsync, deadline), deadline);
+    }
+
+    private async Task<IndexPage> ReadPageAsync(QueryReader reader, IndexQuery query, MonotonicTime deadline)
+    {
+        if (query.Snapshot is { } snapshot) return await reads.RunInAsync(snapshot, reader.ReadPageAsync, deadline);
+
+        // A lookup needs no snapshot. A missing entry proves that no record had the values when it was read, and a
+        // record that has the values was the only one when it was read.
+        if (reader.IsLookup
+            && await reads.RunUncheckedAsync(reader.ReadPageAsync, deadline) is { HasStaleEntry: false } found)
+            return found;
+
+        // Across groups, this checks only the keys of the page. Most queries end with it, and need nothing more.
+        var page = await reads.RunAsync(reader.PageScope, PageChecksMax, reader.ReadPageAsync, deadline);
+        var lacksSnapshot = query.KeepsSnapshot && page is { Next.IsEmpty: false, Snapshot: null };
+        return lacksSnapshot
+            ? await reads.RunInNewSnapshotAsync(reader.PageScope, reader.ReadPageAsync, deadline) : page;
     }
 
     /// <summary>Discards a result if a standby has begun to replace the records, even during the read.</summary>

@@ -1,3 +1,4 @@
+using KvStore.Node.SnapshotReads;
 using KvStore.StateMachine.Indexes;
 using KvStore.Storage.Engine;
 
@@ -21,6 +22,12 @@ internal sealed record IndexQuery(IndexName Index, IndexFilter Filter)
 
     /// <summary>The <see cref="IndexPage.Next"/> of the previous page, or empty for the first page.</summary>
     public ReadOnlyMemory<byte> Position { get; init; }
+
+    /// <summary>The <see cref="IndexPage.Snapshot"/> of the previous page, or null to read the current state.</summary>
+    public SnapshotRevisions? Snapshot { get; init; }
+
+    /// <summary>Whether the page must have a <see cref="IndexPage.Snapshot"/> if another page follows.</summary>
+    public bool KeepsSnapshot { get; init; }
 
     /// <summary>The buffered writes of the query's transaction, in order, or null outside a transaction.</summary>
     public IReadOnlyList<PendingWrite>? Transaction { get; init; }

@@ -46,7 +46,10 @@ internal sealed class QueryReader
     public async Task<IndexPage> ReadPageAsync(ReadAttempt attempt)
     {
         var page = await ReadRecordsAsync(attempt, _query.Position, Math.Min(_query.Limit, IndexQuery.LimitMax));
-        return page with { Conditions = [.. ConditionsOnEntries(attempt), .. page.Conditions] };
+        return page with
+        {
+            Conditions = [.. ConditionsOnEntries(attempt), .. page.Conditions], Snapshot = attempt.Snapshot,
+        };
     }
 
     /// <summary>Counts the records. The entries determine the count, so no record needs a condition.</summary>

@@ -113,7 +113,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
     {
         var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
         return reads.ReadHistoryAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
-            ReadConsistency.Linearizable, check,
+            check.Quorum ? ReadConsistency.Quorum : ReadConsistency.Linearizable, check,
             static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)),
             new AwaitedKeys(keys, lockTimeout), CancellationToken.None);
     }

@@ -50,11 +50,24 @@ internal sealed class ConsistentReads(ReplicaRegistry replicas, GroupCalls calls
                 snapshot = await snapshots.TakeUnderLocksAsync(scope, deadline);
                 map = replicas.View.Map!;
             }
-            var attempt = new ReadAttempt(reads, map, snapshot, deadline);
+            var revisions = snapshot is null ? null : SnapshotRevisions.Of(snapshot);
+            var attempt = new ReadAttempt(reads, map, revisions, deadline);
             var result = await read(attempt);
             if (snapshot is not null || await IsUnchangedAsync(attempt, deadline)) return result;
         }
     }, deadline);
+
+    /// <summary>Runs reads in a new snapshot of the whole scope, in which later calls can continue.</summary>
+    public Task<T> RunInNewSnapshotAsync<T>(SnapshotScope scope, Func<ReadAttempt, Task<T>> read,
+        MonotonicTime deadline) => RetryAsync(async _ =>
+    {
+        var snapshot = SnapshotRevisions.Of(await snapshots.TakeAsync(scope, deadline));
+        return await RunInAsync(snapshot, read, deadline);
+    }, deadline);
+
+    /// <summary>Runs reads in the snapshot of an earlier call. They fail once its history is gone.</summary>
+    public Task<T> RunInAsync<T>(SnapshotRevisions snapshot, Func<ReadAttempt, Task<T>> read, MonotonicTime deadline) =>
+        snapshots.FollowMovesAsync(map => read(new ReadAttempt(reads, map, snapshot, deadline)), deadline);
 
     /// <summary>Runs reads that are each linearizable, but that together need not show one state.</summary>
     public Task<T> RunUncheckedAsync<T>(Func<ReadAttempt, Task<T>> read, MonotonicTime deadline) =>

@@ -67,6 +67,15 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
 
     private static KeySpan SpanOf(CheckedInterval keys) => KeySpan.Interval(keys.Start.Memory, keys.End.Memory);
 
+    /// <summary>Returns the requested revision, or its successor if a merge has skipped it for all keys.</summary>
+    private static Revision StoredRevisionOf(OwnedRange owned, KeyRead read)
+    {
+        var requested = new Revision(read.Revision);
+        return read.Interval is { } keys
+            ? owned.StoredRevision(new KeyBounds(keys.Start.Memory, keys.End.Memory), requested)
+            : new Revision(read.Keys.Min(key => owned.StoredRevision(key.Span, requested).Value));
+    }
+
     private ValueTask<KeyReadResult> ReadHereAsync(KeyRead read)
     {
         var keys = read.Interval is { } interval ? [SpanOf(interval)]
@@ -84,8 +93,9 @@ internal sealed class KeyReads(ReplicaRegistry replicas, ReadPath reads, GroupCa
         // A standby needs these reads for its own indexes, so it refuses a client's query before the query starts.
         if (owned.Role is { IsReplaced: true }) replica.RequireCurrent(ReadConsistency.Linearizable);
         replica.Load.CountRead(owned.Descriptor.Id, (read.Interval?.Start ?? read.Keys[0]).Span);
-        var at = read.HasRevision ? new Revision(read.Revision) : owned.Store.Revision;
-        var result = new KeyReadResult { Revision = at.Value };
+        var at = read.HasRevision ? StoredRevisionOf(owned, read) : owned.Store.Revision;
+        if (read.HasRevision) owned.RequireReadable(at);
+        var result = new KeyReadResult { Revision = read.HasRevision ? read.Revision : at.Value };
         if (read.Interval is not { } interval)
         {
             var values = new KeyValue?[read.Keys.Count];

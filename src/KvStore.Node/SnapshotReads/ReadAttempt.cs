@@ -16,8 +16,7 @@ namespace KvStore.Node.SnapshotReads;
 /// <param name="map">The map that assigns the keys to ranges.</param>
 /// <param name="snapshot">The revisions to read, or null to read each range at its revision at the first read.</param>
 /// <param name="deadline">The time by which all groups must have answered.</param>
-internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<RangeRevision>? snapshot,
-    MonotonicTime deadline)
+internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, SnapshotRevisions? snapshot, MonotonicTime deadline)
 {
     /// <summary>The bounds of one request of a count, which keep a leader busy for a few milliseconds.</summary>
     private const int CountedKeysMax = 20_000, CountedBytesMax = 2 << 20;
@@ -25,7 +24,11 @@ internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<
     /// <summary>The size of the values that each range may return, however many ranges share a get.</summary>
     private const int RangeBytesMin = 64 << 10;
 
-    private readonly Dictionary<RangeId, RangeReadSet> _ranges = [];
+    /// <summary>A range that was merged after the snapshot has one of the snapshot's revisions per source.</summary>
+    private readonly Dictionary<(RangeId Range, Revision? Pinned), RangeReadSet> _ranges = [];
+
+    /// <summary>The revisions that the attempt reads, or null if it reads the ranges as they are.</summary>
+    public SnapshotRevisions? Snapshot => snapshot;
 
     public IEnumerable<RangeReadSet> ReadSets => _ranges.Values;
 
@@ -57,13 +60,14 @@ internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<
     public async Task<List<KeyValue?>> GetAsync(KeyspaceId keyspace, IReadOnlyList<byte[]> keys, int bytesMax)
     {
         var values = new KeyValue?[keys.Count];
-        await Task.WhenAll(Enumerable.Range(0, keys.Count).GroupBy(i => Resolve(keyspace, keys[i]).Id)
-            .Select(places => ReadRangeAsync(map.Find(places.Key)!, [.. places])));
+        var parts = Enumerable.Range(0, keys.Count)
+            .GroupBy(i => (Resolve(keyspace, keys[i]).Id, Pinned: snapshot?.PartAt(keyspace, keys[i]).Revision));
+        await Task.WhenAll(parts.Select(part => ReadRangeAsync(map.Find(part.Key.Id)!, part.Key.Pinned, [.. part])));
         return [.. values.TakeWhile(value => value is not null).Select(value => value!.Key.IsEmpty ? null : value)];
 
-        async Task ReadRangeAsync(RangeDescriptor range, List<int> places)
+        async Task ReadRangeAsync(RangeDescriptor range, Revision? pinned, List<int> places)
         {
-            var (result, readSet) = await ReadAsync(range, new KeyRead
+            var (result, readSet) = await ReadAsync(range, pinned, new KeyRead
             {
                 Keys = { places.Select(i => UnsafeByteOperations.UnsafeWrap(keys[i])) }, MayBeEmpty = places[0] > 0,
                 BytesMax = (uint)Math.Max((long)bytesMax * places.Count / keys.Count, RangeBytesMin),
@@ -80,9 +84,10 @@ internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<
     {
         var range = !read.Descending ? Resolve(keyspace, keys.Start.Span)
             : map.Ranges.LastOrDefault(each => each.Keyspace == keyspace && each.Keys.Overlaps(keys)) ?? throw Gone();
-        var covered = keys.Within(range.Keys);
+        var part = snapshot?.FirstPartOf(keyspace, keys, read.Descending ? ScanOrder.Descending : ScanOrder.Ascending);
+        var covered = keys.Within(range.Keys).Within(part?.Keys ?? default);
         read.Interval = SnapshotMessages.IntervalOf(covered);
-        var (result, readSet) = await ReadAsync(range, read);
+        var (result, readSet) = await ReadAsync(range, part?.Revision, read);
         if (result is { More: true, Values: [.., var last] })
             covered = read.Descending
                 ? covered with { Start = last.Key.Memory } : covered with { End = KeyBounds.Single(last.Key.Span).End };
@@ -93,22 +98,17 @@ internal sealed class ReadAttempt(KeyReads reads, ClusterMap map, IReadOnlyList<
     }
 
     /// <summary>Reads a range. Reads of different ranges may run at the same time.</summary>
-    private async Task<(KeyReadResult, RangeReadSet)> ReadAsync(RangeDescriptor range, KeyRead read)
+    private async Task<(KeyReadResult, RangeReadSet)> ReadAsync(RangeDescriptor range, Revision? pinned, KeyRead read)
     {
         RangeReadSet? readSet;
-        lock (_ranges) readSet = _ranges.GetValueOrDefault(range.Id);
+        lock (_ranges) readSet = _ranges.GetValueOrDefault((range.Id, pinned));
         read.Route = SnapshotMessages.RouteOf(range);
-        if ((readSet?.Revision ?? SnapshotRevisionOf(range)) is { } at) read.Revision = at.Value;
+        if ((readSet?.Revision ?? pinned) is { } at) read.Revision = at.Value;
         var result = await reads.ReadAsync(range.Group, read, deadline);
         readSet ??= new RangeReadSet(range, new Revision(result.Revision));
-        lock (_ranges) _ranges[range.Id] = readSet;
+        lock (_ranges) _ranges[(range.Id, pinned)] = readSet;
         return (result, readSet);
     }
-
-    private Revision? SnapshotRevisionOf(RangeDescriptor range) => snapshot is null ? null
-        : snapshot.FirstOrDefault(each => each.Range.Id == range.Id && each.Range.Epoch == range.Epoch)
-            is { Range: not null } found ? found.Revision
-        : throw new NodeException(NodeErrorCode.EpochNotMatch, $"range {range.Id} was split, moved or merged");
 
     private RangeDescriptor Resolve(KeyspaceId keyspace, ReadOnlySpan<byte> key) =>
         map.Resolve(keyspace, key) ?? throw Gone();

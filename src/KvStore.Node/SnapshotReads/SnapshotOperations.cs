@@ -70,11 +70,12 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
         MonotonicTime deadline)
     {
         var parts = scope.Cut(map);
-        var first = await Task.WhenAll(parts.Select(part => CheckAsync(part, since: null, deadline)));
+        var first = await Task.WhenAll(
+            parts.Select(part => CheckAsync(part, since: null, deadline, scope.NeedsQuorum)));
         for (var attempt = 0; attempt < OptimisticAttempts; attempt++)
         {
-            var second =
-                await Task.WhenAll(parts.Zip(first, (part, read) => CheckAsync(part, read.Revision, deadline)));
+            var second = await Task.WhenAll(
+                parts.Zip(first, (part, read) => CheckAsync(part, read.Revision, deadline, scope.NeedsQuorum)));
             if (second.All(check => check.IsUnchanged))
                 return [.. parts.Zip(second, (part, check) => new RangeRevision(part.Range, check.Revision))];
             // The revisions have changed. Use the newly read revisions as the baseline for the next check.
@@ -132,9 +133,10 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
 
     /// <summary>Reads a range's revision, and checks whether the intervals are unchanged since another.</summary>
     public async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(RangeSnapshotIntervals part, Revision? since,
-        MonotonicTime deadline)
+        MonotonicTime deadline, bool needsQuorum = false)
     {
         var check = SnapshotMessages.CheckOf(part);
+        check.Quorum = needsQuorum;
         if (since is { } revision) check.Since = revision.Value;
         var reply = await CallTasks.AskAsync(
             completed => calls.For(part.Range.Group).QueryForClient(part.Range.Group, check, deadline, completed));

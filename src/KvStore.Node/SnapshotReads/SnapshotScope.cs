@@ -12,6 +12,9 @@ internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadO
     /// <summary>The interval that replaces <see cref="Intervals"/> in the keyspace of an index.</summary>
     public KeyBounds Entries { get; init; }
 
+    /// <summary>Whether a quorum must confirm each revision, even if the nodes use leader leases.</summary>
+    public bool NeedsQuorum { get; init; }
+
     /// <summary>The non-empty intervals, or a single interval of all keys if the scope lists no intervals.</summary>
     public IEnumerable<KeyBounds> BoundsOf(KeyspaceId keyspace) =>
         (keyspace.IsIndex ? [Entries] : Intervals.Count > 0 ? Intervals : [default]).Where(keys => !keys.IsEmpty);

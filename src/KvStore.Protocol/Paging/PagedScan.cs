@@ -20,6 +20,12 @@ internal readonly record struct PagedScan(ReadOnlyMemory<byte> Start, ReadOnlyMe
         "The cursor is corrupt, or belongs to a query with another interval or order. Pass the cursor of the previous "
         + "page unchanged with the same query, or omit it to read the first page.";
 
+    /// <summary>The error message for a later page whose snapshot is no longer in the history.</summary>
+    public const string ExpiredSnapshotMessage =
+        "The iteration has outlasted the history of its snapshot. Start it again. For slow work, read page by page "
+        + "with a plain cursor, which starts a new snapshot for each page, or raise the nodes' settings "
+        + "HistorySecondsKept and HistoryRevisionsKept. See the upgrade steps of 0.10.0.";
+
     private const byte Format = 1;
     private const int ChecksumBytes = 4;
 

@@ -8,6 +8,10 @@ internal interface IQueueReader
 
     Task<long> CountAsync(QueueInterval keys, CancellationToken cancellationToken);
 
+    /// <summary>Counts intervals of one queue. A reader whose counts reach applications uses one snapshot.</summary>
+    Task<long[]> CountEachAsync(QueueInterval[] intervals, CancellationToken cancellationToken) =>
+        Task.WhenAll(intervals.Select(each => CountAsync(each, cancellationToken)));
+
     /// <summary>Returns those of a queue's locks that are held, or null if this reader cannot read locks.</summary>
     Task<HashSet<string>?> FindHeldAsync(QueueKeys queue, IReadOnlyList<string> locks,
         CancellationToken cancellationToken);

@@ -20,7 +20,7 @@ internal sealed class QueueCounter(IQueueReader store, QueueKeys keys)
         return counts with { Running = Math.Min(running, counts.Ready) };
     }
 
-    /// <summary>Returns null if no job was ever enqueued. The three counts are not one snapshot.</summary>
+    /// <summary>Returns null if no job was ever enqueued.</summary>
     public async Task<QueueCounts?> CountAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
         var due = QueueInterval.Between(keys.Waiting, keys.FirstDelayed(now));
@@ -29,8 +29,7 @@ internal sealed class QueueCounter(IQueueReader store, QueueKeys keys)
             QueueInterval.Under(keys.Ready), due, QueueInterval.Under(keys.Waiting) with { Start = due.End },
             QueueInterval.Under(keys.Failed), QueueInterval.OfKey(keys.Sequence),
         ];
-        var counts = await Task.WhenAll(intervals.Select(each => store.CountAsync(each, cancellationToken)))
-            .ConfigureAwait(false);
+        var counts = await store.CountEachAsync(intervals, cancellationToken).ConfigureAwait(false);
         // A dead letter has two keys.
         return counts.Sum() == 0 ? null : new QueueCounts(counts[0] + counts[1], counts[2], counts[3] / 2);
     }

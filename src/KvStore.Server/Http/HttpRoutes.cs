@@ -28,9 +28,9 @@ internal static class HttpRoutes
         Batchable("DELETE", Key, KeyEndpoints.DeleteAsync, Write),
         Batchable("HEAD", Key, KeyEndpoints.GetAsync, [.. Read, "revision"]),
         new("GET", $"{Keyspace}/keys", ListEndpoints.ListAsync,
-            [.. Read, .. Interval, "reverse", "limit", "delimiter", "keysOnly", "cursor"])
+            [.. Read, .. Interval, "reverse", "limit", "delimiter", "keysOnly", "cursor", "snapshot"])
             { TimeLimit = TimeLimit.Unlimited },
-        new("GET", $"{Keyspace}/count", ListEndpoints.CountAsync, [.. Read, .. Interval])
+        new("GET", $"{Keyspace}/count", ListEndpoints.CountAsync, [.. Read, .. Interval, "snapshot"])
             { TimeLimit = TimeLimit.Unlimited },
         Batchable("POST", $"{Keyspace}/transactions", TransactionEndpoints.CommitAsync, []),
         new("POST", $"{Keyspace}/batch", BatchEndpoints.ServeAsync)
@@ -41,7 +41,7 @@ internal static class HttpRoutes
         new("GET", Index, IndexEndpoints.DescribeAsync, [.. Prefix, "waitMs"]),
         new("PUT", Index, IndexEndpoints.CreateAsync, [.. Prefix, "waitMs"]),
         new("GET", $"{Index}/query", IndexQueryEndpoints.QueryByUrlAsync,
-            [.. IndexRead, .. Filter, "reverse", "limit", "cursor"]),
+            [.. IndexRead, .. Filter, "reverse", "limit", "cursor", "snapshot"]),
         new("POST", $"{Index}/query", IndexQueryEndpoints.QueryByBodyAsync, IndexRead) { Effect = CallEffect.Reads },
         new("GET", $"{Index}/count", IndexQueryEndpoints.CountByUrlAsync, [.. IndexRead, .. Filter]),
         new("POST", $"{Index}/count", IndexQueryEndpoints.CountByBodyAsync, IndexRead) { Effect = CallEffect.Reads },

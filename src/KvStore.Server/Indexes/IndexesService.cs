@@ -7,6 +7,7 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
+using KvStore.Server.Keys;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
@@ -90,18 +91,24 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
             var bound = await _access.BindAsync(IndexMessages.QueryOf(name, request.Filter, request.Transaction),
                 RangeResolver.OrDefault(request.Index.Keyspace), context, deadline).ConfigureAwait(false);
             var cursors = IndexCursors.Of(bound.Index, request, bound.Filter.ImpliedTenant);
+            var (position, snapshot) = SnapshotToken.Split(request.Cursor, node.ClusterId.Span);
             var query = bound with
             {
                 Order = request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
                 Limit = request.Limit == 0
                     ? IndexQuery.LimitByDefault : (int)Math.Min(request.Limit, IndexQuery.LimitMax),
-                Position = cursors.PositionOf(request.Cursor),
+                Position = cursors.PositionOf(position),
+                Snapshot = snapshot,
+                KeepsSnapshot = request.Snapshot || snapshot is not null,
             };
-            var page = await BudgetedReads.QueryAsync(node, query, context.Memory.Response, deadline,
-                context.CancellationToken).ConfigureAwait(false);
+            var page = await ReadPageAsync(query, context, deadline).ConfigureAwait(false);
+
+            var cursor = cursors.CursorAt(page.Next);
+            if (query.KeepsSnapshot && page is { Next.IsEmpty: false, Snapshot: { } kept })
+                cursor = SnapshotToken.AddTo(cursor, kept, node.ClusterId.Span);
             return new QueryIndexResponse
             {
-                Records = { page.Records.Select(IndexMessages.ToProto) }, Cursor = cursors.CursorAt(page.Next),
+                Records = { page.Records.Select(IndexMessages.ToProto) }, Cursor = cursor,
                 Conditions = request.Transaction is null ? null : IndexMessages.ConditionsOf(page),
             };
         });
@@ -152,6 +159,19 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
     /// <summary>A primary serves every level linearizably, whereas a standby can serve only stale queries.</summary>
     private ValueTask RequireConsistencyAsync(Consistency consistency, MonotonicTime deadline) =>
         consistency == Consistency.Stale ? default : node.Standby.RequireCurrentAsync(deadline);
+
+    private async ValueTask<IndexPage> ReadPageAsync(IndexQuery query, RequestContext context, MonotonicTime deadline)
+    {
+        try
+        {
+            return await BudgetedReads.QueryAsync(node, query, context.Memory.Response, deadline,
+                context.CancellationToken).ConfigureAwait(false);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.Compacted)
+        {
+            throw SnapshotToken.Expired();
+        }
+    }
 
     /// <summary>Waits for the memory of a call that reads pages without returning them.</summary>
     private static Task ReservePageAsync(RequestContext context) =>

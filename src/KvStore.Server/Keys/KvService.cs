@@ -263,7 +263,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         try
         {
             return await _scans.PageAsync(range, request, recorded, context.Memory.Response, timeLimit: null,
-                context.CancellationToken).ConfigureAwait(false);
+                CallTimeLimit.Deadline(context, time), context.CancellationToken).ConfigureAwait(false);
         }
         catch (Exception e)
         {

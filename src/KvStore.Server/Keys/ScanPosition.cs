@@ -6,14 +6,18 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// The position at which a scan resumes: the next key (ascending) or the exclusive upper bound (descending), and the
-/// snapshot revision of that range. Clients see it as an opaque token of format byte, range, revision and key. In a
-/// scan that is not in key order, the key is the last one that was returned.
+/// The position at which a scan resumes: the next key (ascending) or the exclusive upper bound (descending), and either
+/// the revision of one range or the snapshot of the whole scan. In a scan that is not in key order, the key is the last
+/// one that was returned. Clients see an opaque token of the format byte, the range and revision (format 1) or the
+/// snapshot's length and content (format 2), and the key.
 /// </summary>
 internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOnlyMemory<byte> Key)
 {
-    private const byte Format = 1;
-    private const int HeaderBytes = 17;
+    private const byte RangeFormat = 1, SnapshotFormat = 2;
+    private const int RangeHeaderBytes = 17, SnapshotHeaderBytes = 5;
+
+    /// <summary>The <see cref="SnapshotToken"/> of the whole scan, or empty. It replaces range and revision.</summary>
+    public ReadOnlyMemory<byte> Snapshot { get; init; }
 
     /// <summary>Returns the interval that remains to be read.</summary>
     public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End) RestOf(ScanRequest request) =>
@@ -22,11 +26,22 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
 
     public ByteString Encode()
     {
-        var bytes = new byte[HeaderBytes + Key.Length];
-        bytes[0] = Format;
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(1), Range);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(9), Revision);
-        Key.Span.CopyTo(bytes.AsSpan(HeaderBytes));
+        var keyOffset = Snapshot.IsEmpty ? RangeHeaderBytes : SnapshotHeaderBytes + Snapshot.Length;
+        var bytes = new byte[keyOffset + Key.Length];
+        if (Snapshot.IsEmpty)
+        {
+            bytes[0] = RangeFormat;
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(1), Range);
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(9), Revision);
+        }
+        else
+        {
+            bytes[0] = SnapshotFormat;
+            BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(1), Snapshot.Length);
+            Snapshot.Span.CopyTo(bytes.AsSpan(SnapshotHeaderBytes));
+        }
+
+        Key.Span.CopyTo(bytes.AsSpan(keyOffset));
         return UnsafeByteOperations.UnsafeWrap(bytes);
     }
 
@@ -35,10 +50,19 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
     {
         if (request.Resume.IsEmpty)
             return new ScanPosition(0, 0, request.Descending ? request.End.Memory : request.Start.Memory);
+
         var bytes = request.Resume.Memory;
-        if (bytes.Length < HeaderBytes || bytes.Span[0] != Format)
+        if (bytes.Length >= RangeHeaderBytes && bytes.Span[0] == RangeFormat)
+            return new ScanPosition(BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[1..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[9..]), bytes[RangeHeaderBytes..]);
+
+        var hasSnapshot = bytes.Length >= SnapshotHeaderBytes && bytes.Span[0] == SnapshotFormat;
+        var length = hasSnapshot ? BinaryPrimitives.ReadInt32LittleEndian(bytes.Span[1..]) : 0;
+        if (length <= 0 || length > bytes.Length - SnapshotHeaderBytes)
             throw NodeException.Invalid("resume: the token was not returned by a scan");
-        return new ScanPosition(BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[1..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[9..]), bytes[HeaderBytes..]);
+        return new ScanPosition(0, 0, bytes[(SnapshotHeaderBytes + length)..])
+        {
+            Snapshot = bytes.Slice(SnapshotHeaderBytes, length),
+        };
     }
 }

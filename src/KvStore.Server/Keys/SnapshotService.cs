@@ -2,6 +2,7 @@ using KvStore.Node;
 using KvStore.Node.SnapshotReads;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
+using KvStore.Raft;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Commands;
@@ -49,13 +50,20 @@ internal sealed class SnapshotService(SnapshotOperations snapshots, RangeResolve
 
     public async Task<SnapshotResponse> TakeAsync(SnapshotRequest request, RequestContext context)
     {
+        var deadline = CallTimeLimit.Deadline(context, time);
+        var scope = ScopeOf(request) with { NeedsQuorum = request.Quorum };
+        var taken = await TakeAsync(snapshots, scope, deadline).ConfigureAwait(false);
+        var map = ranges.Map;
+        return new SnapshotResponse { Ranges = { taken.Select(each => ToProto(each.Range, each.Revision, map)) } };
+    }
+
+    /// <summary>Takes a snapshot for a call that only reads.</summary>
+    public static async Task<IReadOnlyList<Node.SnapshotReads.RangeRevision>> TakeAsync(SnapshotOperations snapshots,
+        SnapshotScope scope, MonotonicTime deadline)
+    {
         try
         {
-            var deadline = CallTimeLimit.Deadline(context, time);
-            var scope = ScopeOf(request);
-            var taken = await snapshots.TakeAsync(scope, deadline).ConfigureAwait(false);
-            var map = ranges.Map;
-            return new SnapshotResponse { Ranges = { taken.Select(each => ToProto(each.Range, each.Revision, map)) } };
+            return await snapshots.TakeAsync(scope, deadline).ConfigureAwait(false);
         }
         catch (NodeException e)
         {

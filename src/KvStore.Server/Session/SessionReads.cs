@@ -213,8 +213,9 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                     await GetAsync(operation.Get, range, recorded, memory, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.Scan:
-                result.Scan = await _scans.PageAsync(range, operation.Scan, recorded, memory,
-                    CallTimeLimit.Of(timeoutMilliseconds), cancellationToken).ConfigureAwait(false);
+                var timeLimit = CallTimeLimit.Of(timeoutMilliseconds);
+                result.Scan = await _scans.PageAsync(range, operation.Scan, recorded, memory, timeLimit,
+                    time.Now + timeLimit, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =

@@ -98,7 +98,7 @@ internal sealed class ConsoleQueueStore(ConsoleCalls calls, string keyspace) : I
     }
 
     private ScanRequest RequestFor(QueueInterval keys) =>
-        new() { Keyspace = keyspace, Start = Bytes(keys.Start), End = Bytes(keys.End) };
+        new() { Keyspace = keyspace, Start = Bytes(keys.Start), End = Bytes(keys.End), PerRange = true };
 
     private static TransactionOperation Delete(QueueInterval keys) =>
         new() { Delete = new() { Key = Bytes(keys.Start), End = Bytes(keys.End) } };

@@ -160,6 +160,7 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
         var request = new ScanRequest
         {
             Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), KeysOnly = true, Limit = PageItems + 1,
+            PerRange = true,
         };
         while (true)
         {

@@ -132,6 +132,8 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature CountedDowntime = new(10, "counting downtime against the TTLs of keys");
     public static readonly ClusterFeature DroppedGrants = new(10, "removing the grants of a dropped keyspace");
     public static readonly ClusterFeature OwnLocksByDefault = new(10, "giving a new keyspace its own locks by default");
+    /// <summary>It changes no state, but nodes of earlier releases would refuse the scan's resume token.</summary>
+    public static readonly ClusterFeature SnapshotScans = new(10, "a gRPC scan of several ranges from one snapshot");
 
     public uint Version => version;
 

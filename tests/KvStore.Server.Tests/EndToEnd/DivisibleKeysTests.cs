@@ -12,7 +12,7 @@ namespace KvStore.Server.Tests.EndToEnd;
 /// </summary>
 public abstract class DivisibleKeysTests(SingleNode node)
 {
-    private static readonly KvScanOptions OneSnapshot = new() { Isolation = KvScanIsolation.Snapshot, PageSize = 1 };
+    private static readonly KvScanOptions OneSnapshot = new() { PageSize = 1 };
 
     protected SingleNode Node => node;
 
@@ -77,7 +77,8 @@ public abstract class DivisibleKeysTests(SingleNode node)
         await CutAsync(admin, "scan/5");
 
         Assert.Equal(["old", "old"], await ReadWhileWritingAsync(OneSnapshot, "new"));
-        Assert.Equal(["new", "newer"], await ReadWhileWritingAsync(new KvScanOptions(), "newer"));
+        var perRange = new KvScanOptions { Isolation = KvScanIsolation.PerRange };
+        Assert.Equal(["new", "newer"], await ReadWhileWritingAsync(perRange, "newer"));
         Assert.Equal(2, await client.CountAsync(KvRange.Prefix("scan/"), OneSnapshot));
         var last = OneSnapshot with { Order = KvScanOrder.Descending, Limit = 1 };
         Assert.Equal("9", (await client.WithPrefix("scan/").ScanAsync(KvRange.All, last).SingleAsync()).KeyText);

@@ -53,7 +53,6 @@ class Connection:
         password: str | None = None,
         **options: object,
     ) -> None:
-        options["spread"] = False
         options["codec"] = kvstore.JsonCodec(camel_case=True, decimal_numbers=True)
         options["tls"] = authority and ssl.create_default_context(cafile=authority)
         options["credentials"] = user and (user, password)

@@ -70,7 +70,7 @@ class DataCommands(Connection):
         return await done(self.kv.get_json(key))
 
     async def scan(self, prefix: str, **options: Any) -> Any:
-        return [entry.key.decode() for entry in await collect(self.kv.scan(prefix, page_size=3, **options))]
+        return [entry.key.decode() for entry in await collect(self.kv.scan(prefix, **options))]
 
     async def page(self, prefix: str, limit: int, cursor: str | None = None) -> Any:
         page = await done(self.kv.page(prefix, limit=limit, cursor=cursor))

@@ -2,7 +2,7 @@ from typing import Any
 
 import kvstore
 
-from .calling import collect, done
+from .calling import collect, done, first
 from .data import DataCommands
 
 
@@ -52,6 +52,19 @@ class IndexCommands(DataCommands):
         index = self.kv.index(prefix, name)
         page = await done(index.page(*where.get("eq", ()), limit=limit, cursor=cursor, **arguments_of(where)))
         return [keys_of(page.entries), page.cursor]
+
+    async def open_scan(self, prefix: str, **options: Any) -> Any:
+        return await self._open_iterator(self.kv.scan(prefix, **options))
+
+    async def open_query(self, prefix: str, name: str) -> Any:
+        return await self._open_iterator(self.kv.index(prefix, name).query())
+
+    async def finish_iterator(self) -> Any:
+        return keys_of(await collect(self.held.pop("iterator")))
+
+    async def _open_iterator(self, entries: Any) -> Any:
+        self.held["iterator"] = entries
+        return (await first(entries)).key.decode()
 
     async def count_index(self, prefix: str, name: str, where: Any) -> Any:
         return await done(self.kv.index(prefix, name).count(*where.get("eq", ()), **arguments_of(where)))

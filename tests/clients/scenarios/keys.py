@@ -36,6 +36,7 @@ def a_scan_reads_all_its_pages_in_order(stage: Stage) -> None:
     for key in keys:
         kv.put(key, "")
     assert [kv.scan(prefix), kv.scan(prefix, limit=5, reverse=True), kv.count(prefix)] == [keys, keys[:1:-1], 7]
+    assert [kv.scan(prefix, page_size=3), kv.scan(prefix, page_size=3, limit=5, reverse=True)] == [keys, keys[:1:-1]]
 
 
 @scenario(lacking="dotnet")

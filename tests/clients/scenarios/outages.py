@@ -56,7 +56,7 @@ def nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move(stage: Stag
             assert [kv.increment(key) for key in counters[kv]] == [rounds[kv] + 1] * 3
             kv.transfer(accounts[0], accounts[1 + rounds[kv] % 2])
             assert sum(map(int, kv.get_many(accounts))) == 0
-            assert [kv.scan(prefix), kv.count(prefix)] == [keys, len(keys)]
+            assert [kv.scan(prefix, page_size=3), kv.count(prefix)] == [keys, len(keys)]
             assert error_of(kv.put, ends[2], "", fence=stale_fences[kv]).code == "FENCED"
             rounds[kv] += 1
 

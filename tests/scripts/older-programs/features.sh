@@ -16,3 +16,6 @@ use_DroppedGrants() {
 }
 
 use_OwnLocksByDefault() { quietly ctl keyspace create own-by-default; }
+
+# The SDKs and kvctl take the snapshots of their scans themselves.
+use_SnapshotScans() { :; }

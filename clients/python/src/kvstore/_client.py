@@ -216,11 +216,16 @@ class Client(JsonReader):
         page_size: int = 1000,
         consistency: Consistency | None = None,
         max_staleness: float | None = None,
+        snapshot: bool = True,
     ) -> AsyncGenerator[Entry, None]:
-        """Yields the entries of a prefix or a range. The pages are not one snapshot; use a transaction for that."""
-        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
+        """Yields the entries of a prefix or a range from one snapshot.
+
+        It raises COMPACTED if the loop outlasts the history. With `snapshot=False`, each page reads the current state
+        of its ranges, one after another. A bounded or stale scan of several ranges does so too.
+        """
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness) | _snapshot_query(snapshot)
         query |= {"reverse": reverse, "keysOnly": keys_only}
-        async for page in read_pages(self._transport, query, limit, page_size):
+        async for page in read_pages(self._transport, query, limit, page_size, snapshot=snapshot):
             for item in page["items"]:
                 yield read_entry(self._transport, item)
 
@@ -234,25 +239,33 @@ class Client(JsonReader):
         keys_only: bool = False,
         consistency: Consistency | None = None,
         max_staleness: float | None = None,
+        snapshot: bool = True,
     ) -> Page:
-        """Returns one page of a prefix or a range. It ends after `limit` entries (at most 10,000) or about 1 MiB."""
-        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
+        """Returns one page from a new snapshot. It ends after `limit` entries (at most 10,000) or about 1 MiB."""
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness) | _snapshot_query(snapshot)
         query |= {"reverse": reverse, "keysOnly": keys_only}
         page = await read_page(self._transport, query, limit, cursor or None)
         return Page([read_entry(self._transport, item) for item in page["items"]], page.get("cursor"))
 
-    async def prefixes(self, prefix: Bytes, delimiter: Bytes = "/") -> AsyncGenerator[bytes, None]:
+    async def prefixes(
+        self, prefix: Bytes, delimiter: Bytes = "/", *, snapshot: bool = True
+    ) -> AsyncGenerator[bytes, None]:
         """Yields the distinct prefixes that end at the first delimiter after `prefix`, like subdirectories."""
         query = self._prefix.range_query(prefix) | key_query(delimiter=delimiter) | {"keysOnly": True}
-        async for page in read_pages(self._transport, query):
+        async for page in read_pages(self._transport, query | _snapshot_query(snapshot), snapshot=snapshot):
             for item in page.get("prefixes", ()):
                 yield self._prefix.remove(read_bytes(item, "prefix"))
 
     async def count(
-        self, keys: Bytes | Range = b"", *, consistency: Consistency | None = None, max_staleness: float | None = None
+        self,
+        keys: Bytes | Range = b"",
+        *,
+        consistency: Consistency | None = None,
+        max_staleness: float | None = None,
+        snapshot: bool = True,
     ) -> int:
-        """Counts the keys of a prefix or a range."""
-        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
+        """Counts the keys of a prefix or a range in one snapshot, like `scan`."""
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness) | _snapshot_query(snapshot)
         return int((await self._transport.json(Call("count", "GET", f"{self._keyspace}/count", query=query)))["count"])
 
     def index(self, prefix: Bytes, name: str, *, consistency: Consistency | None = None) -> Index:
@@ -382,6 +395,10 @@ class Client(JsonReader):
         note_write(self._transport, key)
         operation = "update" if method == "PATCH" else method.lower()
         return Call(operation, method, key_path(self._transport, key), body, query, headers, is_write=True)
+
+
+def _snapshot_query(snapshot: bool) -> Json:
+    return {} if snapshot else {"snapshot": "range"}
 
 
 def _read_query(consistency: Consistency | None, max_staleness: float | None) -> Json:

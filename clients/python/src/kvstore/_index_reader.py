@@ -3,7 +3,7 @@ from typing import Unpack
 
 from ._call import Call
 from ._index_types import IndexBounds, IndexValue
-from ._reads import read_entry
+from ._reads import paginate, read_entry
 from ._transport import Transport
 from ._types import Bytes, Consistency, Entry, Page
 from ._wire import Json, key_query, segment, to_bytes, url_key
@@ -13,6 +13,8 @@ _PAGE_SIZE = 1000
 
 class IndexReader:
     """Queries an index. `values` are those of its leading fields, and `bounds` restrict the next field."""
+
+    _keeps_snapshots = True
 
     def __init__(self, transport: Transport, prefix: Bytes, name: str, consistency: Consistency | None = None) -> None:
         self._transport = transport
@@ -29,19 +31,25 @@ class IndexReader:
         return entries[0] if entries else None
 
     async def query(
-        self, *values: IndexValue, limit: int | None = None, reverse: bool = False, **bounds: Unpack[IndexBounds]
+        self,
+        *values: IndexValue,
+        limit: int | None = None,
+        reverse: bool = False,
+        snapshot: bool = True,
+        **bounds: Unpack[IndexBounds],
     ) -> AsyncGenerator[Entry, None]:
-        """Yields the records in the order of the index. Outside a transaction, its pages are not one snapshot."""
-        cursor = None
-        while limit is None or limit > 0:
-            size = min(limit or _PAGE_SIZE, _PAGE_SIZE)
-            page = await self.page(*values, limit=size, cursor=cursor, reverse=reverse, **bounds)
-            for entry in page.entries:
-                yield entry
-            if (cursor := page.cursor) is None:
-                return
-            if limit is not None:
-                limit -= len(page.entries)
+        """Yields the records from one snapshot, in the order of the index.
+
+        It raises COMPACTED if the loop outlasts the history. With `snapshot=False`, each page reads the current state.
+        """
+        selection = _filter(values, bounds) | {"reverse": reverse}
+
+        async def read(size: int, cursor: str | None, extent: Json) -> Json:
+            return await self._read("query", selection | extent | {"limit": size, "cursor": cursor})
+
+        async for page in paginate(read, limit, _PAGE_SIZE, snapshot=snapshot and self._keeps_snapshots):
+            for item in page["items"]:
+                yield read_entry(self._transport, item)
 
     async def page(
         self,

@@ -1,6 +1,6 @@
 """The reads that the client and transactions share."""
 
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from typing import Any, TypeVar, overload
 
 from ._call import Call
@@ -86,12 +86,29 @@ async def read_page(transport: Transport, query: Json, limit: int, cursor: str |
     return dict(await transport.json(call))
 
 
-async def read_pages(
-    transport: Transport, query: Json, limit: int | None = None, page_size: int = 1000
+def read_pages(
+    transport: Transport, query: Json, limit: int | None = None, page_size: int = 1000, *, snapshot: bool
 ) -> AsyncGenerator[Json, None]:
-    cursor = None
+    async def read(size: int, cursor: str | None, extent: Json) -> Json:
+        return await read_page(transport, query | extent, size, cursor)
+
+    return paginate(read, limit, page_size, snapshot=snapshot)
+
+
+async def paginate(
+    read: Callable[[int, str | None, Json], Awaitable[Json]], limit: int | None, page_size: int, *, snapshot: bool
+) -> AsyncGenerator[Json, None]:
+    """Follows the cursors until the pages have `limit` items. With `snapshot`, the cursors hold one snapshot."""
+    if snapshot and limit is not None and 0 < limit <= page_size:
+        # A limit that one page satisfies needs no snapshot of the remaining keys.
+        page = await read(limit, None, {})
+        if len(page["items"]) == limit or "cursor" not in page:
+            yield page
+            return
+
+    cursor, extent = None, {"snapshot": "all"} if snapshot else {}
     while limit is None or limit > 0:
-        page = await read_page(transport, query, min(limit or page_size, page_size), cursor)
+        page = await read(min(limit or page_size, page_size), cursor, extent)
         yield page
         if (cursor := page.get("cursor")) is None:
             return

@@ -25,7 +25,7 @@ async def delete_in_steps(transport: Transport, rest: Range, delete: Callable[[R
     """Returns the number of deleted keys. `delete` runs one step atomically."""
     deleted, step_keys, from_end = 0, _STEP_KEYS_MAX, False
     while True:
-        query = transport.prefix.range_query(rest) | {"keysOnly": True, "reverse": from_end}
+        query = transport.prefix.range_query(rest) | {"keysOnly": True, "reverse": from_end, "snapshot": "range"}
         page = await read_page(transport, query, step_keys, None)
         if not (items := page["items"]):
             return deleted

@@ -79,7 +79,7 @@ class Transaction(JsonReader):
         # Each buffered write can hide one stored entry.
         needed = None if limit is None else limit + len(written)
         query = self._transport.prefix.range_query(keys) | {"reverse": reverse}
-        async for page in read_pages(self._transport, query, needed):
+        async for page in read_pages(self._transport, query, needed, snapshot=False):
             self._conditions.append({"unchanged": page["readToken"]})
             items = (read_entry(self._transport, item) for item in page["items"])
             stored |= {entry.key: entry for entry in items}
@@ -210,6 +210,9 @@ class Transaction(JsonReader):
 
 
 class _TransactionIndex(IndexReader):
+    # The commit validates each page.
+    _keeps_snapshots = False
+
     def __init__(self, attempt: Transaction, prefix: Bytes, name: str) -> None:
         super().__init__(attempt._transport, prefix, name)
         self._attempt = attempt

@@ -224,6 +224,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         {
             Index = index, Filter = IndexFilters.Of(query), Descending = query.Order == KvScanOrder.Descending,
             Limit = (uint)query.Size, Cursor = query.Cursor ?? "", Consistency = (Consistency)query.Consistency,
+            Snapshot = query.KeepsSnapshot,
             Transaction = await WritesOfAsync(attempt, records, cancellationToken).ConfigureAwait(false),
         };
         var firstKey = _topology.TenantIndexes.FirstKeyOf(index, query.Equal);

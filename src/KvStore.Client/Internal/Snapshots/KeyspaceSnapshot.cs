@@ -27,14 +27,24 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
     /// <summary>The covered intervals in key order, each within one range.</summary>
     public IReadOnlyList<WatchPosition> Parts => _positions.Entries;
 
-    public static async Task<IKvSnapshot> TakeAsync(KvClient client, KvKeyspace keyspace, IEnumerable<KvRange> ranges,
-        TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<IKvSnapshot> TakeAsync(KvKeyspace keyspace, IEnumerable<KvRange> ranges, TimeSpan timeout,
+        CancellationToken cancellationToken)
     {
+        var parts = await TakePartsAsync(keyspace, ranges, KvConsistency.Linearizable, timeout, cancellationToken)
+            .ConfigureAwait(false);
+        return new KeyspaceSnapshot(keyspace, WatchPositions.Of(keyspace.Name, parts), timeout);
+    }
+
+    /// <summary>Takes a snapshot, and returns its <see cref="Parts"/>.</summary>
+    public static async Task<List<WatchPosition>> TakePartsAsync(KvKeyspace keyspace, IEnumerable<KvRange> ranges,
+        KvConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var client = keyspace.Client;
         var intervals = KeyIntervals.Union(ranges.Select(KeyIntervals.Copy));
         if (intervals.Count == 0)
             throw new KvInvalidArgumentException("A snapshot needs at least one interval that is not empty.");
         await client.RequireAsync(ClusterFeature.Snapshots, timeout, cancellationToken).ConfigureAwait(false);
-        var request = new SnapshotRequest { Keyspace = keyspace.Name };
+        var request = new SnapshotRequest { Keyspace = keyspace.Name, Quorum = consistency == KvConsistency.Quorum };
         request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
         var response = await new RetryingCalls(client).CallForKeyAsync("snapshot", keyspace.Name, intervals[0].Start,
             timeout, (invoker, call) => new Kv.KvClient(invoker).SnapshotAsync(request, call).ResponseAsync,
@@ -45,7 +55,7 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
                         interval, new KvRange(each.Range.Start.Memory, each.Range.End.Memory))
                     where part is not null
                     select new WatchPosition(part.Value, each.Range.RangeId, each.Revision);
-        return new KeyspaceSnapshot(keyspace, WatchPositions.Of(keyspace.Name, parts), timeout);
+        return [.. parts];
     }
 
     public ulong RevisionOf(KvBytes key) =>
@@ -79,18 +89,18 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
         {
             Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? _timeout,
         });
-        var parts = WrittenPartsOf(range);
-        if (options.Order == KvScanOrder.Descending) parts.Reverse();
-        return ReadAsync(parts, options, cancellationToken);
+        if (KeyIntervals.IsEmpty(range)) return AsyncSequences.Empty<KvEntry>();
+        return ReadAsync(_keyspace.Pager(options, PartsOf(range)), KeyIntervals.Copy(range), cancellationToken);
     }
 
     public async Task<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
     {
+        if (KeyIntervals.IsEmpty(range)) return 0;
         var options = new KvScanOptions { Timeout = _timeout };
         try
         {
-            var counts = WrittenPartsOf(range).Select(
-                part => _keyspace.Pager(options, part.Revision).CountAsync(part.Interval, cancellationToken));
+            var counts = PartsOf(range).Select(
+                part => _keyspace.Pager(options, [part]).CountAsync(part.Interval, cancellationToken));
             return (await Task.WhenAll(counts).ConfigureAwait(false)).Sum();
         }
         catch (KvCompactedException e)
@@ -99,22 +109,13 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
         }
     }
 
-    private async IAsyncEnumerable<KvEntry> ReadAsync(List<WatchPosition> parts, KvScanOptions options,
+    private static async IAsyncEnumerable<KvEntry> ReadAsync(ScanPager pager, KvRange range,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var left = options.Limit > 0 ? options.Limit : long.MaxValue;
-        foreach (var part in parts)
+        var entries = pager.ReadAsync(range, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using (entries.ConfigureAwait(false))
         {
-            var pager = _keyspace.Pager(options.Limit > 0 ? options with { Limit = left } : options, part.Revision);
-            var entries = pager.ReadAsync(part.Interval, cancellationToken).GetAsyncEnumerator(cancellationToken);
-            await using (entries.ConfigureAwait(false))
-            {
-                while (await MoveNextAsync(entries).ConfigureAwait(false))
-                {
-                    yield return entries.Current;
-                    if (--left == 0) yield break;
-                }
-            }
+            while (await MoveNextAsync(entries).ConfigureAwait(false)) yield return entries.Current;
         }
     }
 
@@ -130,18 +131,11 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
         }
     }
 
-    /// <summary>
-    /// Splits an interval at the snapshot's range boundaries. Ranges that had never been written are omitted, because
-    /// they are empty.
-    /// </summary>
-    private List<WatchPosition> WrittenPartsOf(KvRange range)
-    {
-        if (KeyIntervals.IsEmpty(range)) return [];
-        var parts = _positions.Within(range) ?? throw new KvInvalidArgumentException(
+    /// <summary>Splits a non-empty interval at the snapshot's range boundaries.</summary>
+    private List<WatchPosition> PartsOf(KvRange range) =>
+        _positions.Within(range) ?? throw new KvInvalidArgumentException(
             $"The interval that starts at {FailureTranslation.Show(range.Start.Span)} extends outside the intervals "
             + "of this snapshot.");
-        return parts.FindAll(part => part.Revision != 0);
-    }
 
     private static KvCompactedException TooOld(KvCompactedException cause) =>
         new($"The snapshot is older than the retained history; take a new snapshot ({cause.Message})",

@@ -42,7 +42,8 @@ internal static class UpdateFallback
         var keys = named;
         for (var conflicts = 0; !dispatcher.Topology.Supports(ClusterFeature.AtomicUpdates); conflicts++)
         {
-            var entries = await keyspace.GetAsync(keys, new KvReadOptions { Timeout = TimeLeft() }, cancellationToken)
+            var entries = await MultiKeyReader
+                .GetEachAsync(keyspace, keys, new KvReadOptions { Timeout = TimeLeft() }, cancellationToken)
                 .ConfigureAwait(false);
             var attempt = new EmulatedTransaction(request, entries);
             var result = await SendAsync(attempt.Request).ConfigureAwait(false);

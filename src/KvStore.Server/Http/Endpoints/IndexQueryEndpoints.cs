@@ -19,7 +19,7 @@ internal static class IndexQueryEndpoints
     {
         Filter = FilterOf(call.Target), Descending = call.Target.Flag("reverse"),
         Limit = (uint)(call.Target.Number("limit", ListEndpoints.LimitMax, min: 1) ?? 0),
-        Cursor = call.Target.Text("cursor") ?? "",
+        Cursor = call.Target.Text("cursor") ?? "", Snapshot = KeepsSnapshot(call.Target.Text("snapshot")),
     });
 
     public static async Task QueryByBodyAsync(HttpCall call) => await QueryAsync(call, await call.ReadJsonAsync(
@@ -28,6 +28,7 @@ internal static class IndexQueryEndpoints
             Filter = FilterOf(json), Descending = json.Flag("reverse") ?? false,
             Limit = (uint)(json.Number("limit", ListEndpoints.LimitMax, min: 1) ?? 0),
             Cursor = json.Text("cursor") ?? "", Transaction = json.Object("transaction", IndexJson.ReadTransaction),
+            Snapshot = KeepsSnapshot(json.Text("snapshot")),
         }).ConfigureAwait(false)).ConfigureAwait(false);
 
     public static Task CountByUrlAsync(HttpCall call) =>
@@ -68,6 +69,13 @@ internal static class IndexQueryEndpoints
             WriteReadToken(json, call, result.Conditions);
         }).ConfigureAwait(false);
     }
+
+    private static bool KeepsSnapshot(string? extent) => extent switch
+    {
+        null or "page" => false,
+        "all" => true,
+        _ => throw ProblemException.Invalid("snapshot: expected all or page"),
+    };
 
     private static void WriteReadToken(Utf8JsonWriter json, HttpCall call, IndexConditions? conditions)
     {

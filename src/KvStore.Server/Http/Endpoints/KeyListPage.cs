@@ -1,8 +1,10 @@
 extern alias sdk;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
+using KvStore.Server.Keys;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal;
+using sdk::KvStore.Client.Internal.Snapshots;
 using sdk::KvStore.Client.Internal.Watching;
 
 namespace KvStore.Server.Http.Endpoints;
@@ -27,6 +29,15 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
     /// <summary>The number of leading bytes of a key in which the delimiter is ignored.</summary>
     public required int PrefixLength { get; init; }
 
+    /// <summary>Whether the later pages of the list will be read from <see cref="Snapshot"/> too.</summary>
+    public required bool KeepsSnapshot { get; init; }
+
+    /// <summary>
+    /// The revisions of all remaining keys of the list. If it is null, the page reads the current state, and sets it
+    /// unless it needs no snapshot of the later ranges.
+    /// </summary>
+    public required IReadOnlyList<WatchPosition>? Snapshot { get; set; }
+
     public List<KvEntry> Entries { get; } = [];
 
     public List<KvBytes> Prefixes { get; } = [];
@@ -42,32 +53,83 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
 
     public async Task ReadAsync(HttpCall call)
     {
-        var (isFull, revision) = (false, 0UL);
-        if (await TryScanOneRangeAsync(call).ConfigureAwait(false) is { } first)
+        if (Rest is not { } keys) return;
+        if (await TryScanOneRangeAsync(call, keys).ConfigureAwait(false) is { } first && AddFirst(first, keys)) return;
+
+        var keyspace = call.CreateClient().Keyspace(call.Target.Keyspace);
+        var paging = options with { PageSize = Delimiter.Length > 0 ? DelimitedScanKeys : 0 };
+        if (Snapshot is null)
         {
-            // If the node has cut its response short, the page continues in the same snapshot.
-            (isFull, revision) = (AddAll(first), first.Answer.Header.Revision);
-            if (!isFull && first.Answer.Next.IsEmpty) Rest = null;
+            first = await keyspace.Pager(paging).ReadFirstPageAsync(keys, limit + 1, call.Ended).ConfigureAwait(false);
+            var scan = new SnapshotScan(keyspace, paging);
+            var needsLaterRanges = first.HasSeveralSnapshots && (KeepsSnapshot || first.Answer.Kvs.Count <= limit
+                || Delimiter.Length > 0);
+            if (needsLaterRanges && scan.TakesSnapshot)
+            {
+                await scan.InNewSnapshotAsync(keys, RestartAsync, call.Ended).ConfigureAwait(false);
+                return;
+            }
+            if (AddFirst(first, keys)) return;
         }
-        ScanPager? pager = null;
-        while (!isFull && Rest is { } rest)
+        await FillAsync(keyspace.Pager(paging, Snapshot), call.Ended).ConfigureAwait(false);
+
+        async Task<bool> RestartAsync(IReadOnlyList<WatchPosition> snapshot)
         {
-            pager ??= call.CreateClient().Keyspace(call.Target.Keyspace)
-                .Pager(options with { PageSize = Delimiter.Length > 0 ? DelimitedScanKeys : 0 }, revision);
-            isFull = await ScanAsync(pager, rest, call.Ended).ConfigureAwait(false);
+            Clear();
+            Rest = keys;
+            Snapshot = snapshot;
+            return await FillAsync(keyspace.Pager(paging, snapshot), call.Ended).ConfigureAwait(false);
         }
+    }
+
+    private void Clear()
+    {
+        Entries.Clear();
+        Prefixes.Clear();
+        _positions.Clear();
+        _bytes = 0;
+    }
+
+    /// <summary>Adds the result of the first scan. Within one range, its revision becomes the snapshot.</summary>
+    /// <returns>Whether the page is complete.</returns>
+    private bool AddFirst(ScanPage first, KvRange keys)
+    {
+        if (!first.HasSeveralSnapshots) Snapshot ??= [new(keys, RangeId: 0, first.Answer.Header.Revision)];
+        if (AddAll(first)) return true;
+
+        Continue(first.Covered);
+        return Rest is null;
+    }
+
+    /// <summary>Removes keys that have been read from the beginning of <see cref="Rest"/>.</summary>
+    private void Continue(KvRange done)
+    {
+        if (Rest is not { } rest) return;
+        Rest = options.Order == KvScanOrder.Ascending
+            ? KeyIntervals.Behind(rest, done.End) : KeyIntervals.Before(rest, done.Start);
+    }
+
+    /// <returns>Whether the page is full and another key follows.</returns>
+    private async Task<bool> FillAsync(ScanPager pager, CancellationToken cancellationToken)
+    {
+        while (Rest is { } rest)
+            if (await ScanAsync(pager, rest, cancellationToken).ConfigureAwait(false)) return true;
+        return false;
     }
 
     /// <summary>
     /// Scans an interval within one range with a single call, which costs far less than a view of the SDK. Returns null
     /// if the list needs the SDK's logic, also because the range has just been replaced.
     /// </summary>
-    private async ValueTask<ScanPage?> TryScanOneRangeAsync(HttpCall call)
+    private async ValueTask<ScanPage?> TryScanOneRangeAsync(HttpCall call, KvRange keys)
     {
-        if (Delimiter.Length > 0 || Rest is not { } keys) return null;
+        // A replica that lags may lack the snapshot's revision, and only the SDK waits for it.
+        var canPin = Snapshot is null || (Snapshot is [{ Revision: > 0 }] && !options.AcceptsStaleness);
+        if (Delimiter.Length > 0 || !canPin) return null;
+
         var request = new ScanRequest
         {
-            Keyspace = call.Target.Keyspace, Limit = (uint)limit + 1,
+            Keyspace = call.Target.Keyspace, Limit = (uint)limit + 1, PerRange = true,
             Start = UnsafeByteOperations.UnsafeWrap(keys.Start.Memory),
             End = UnsafeByteOperations.UnsafeWrap(keys.End.Memory),
             KeysOnly = options.Content == KvScanContent.KeysOnly, Descending = options.Order == KvScanOrder.Descending,
@@ -76,6 +138,10 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
         var map = call.Ranges.Map;
         var range = map.FindKeyspace(request.Keyspace) is { } known ? map.Resolve(known.Id, keys.Start.Span) : null;
         if (range is null || !range.Keys.Covers(new(keys.Start.Memory, keys.End.Memory))) return null;
+        if (Snapshot is [var pinned])
+            request.Resume = new ScanPosition(range.Id.Value, pinned.Revision,
+                request.Descending ? keys.End.Memory : keys.Start.Memory).Encode();
+
         var answer = await call.CallAsync<ScanRequest, ScanResponse>(request).ConfigureAwait(false);
         if ((answer.Header.RangeId, answer.Header.Epoch) != (range.Id.Value, range.Epoch)) return null;
         return new ScanPage(answer,
@@ -105,9 +171,7 @@ internal sealed class KeyListPage(KvRange interval, KvScanOptions options, int l
         {
             if (Rest is not { } rest || !KeyIntervals.Contains(rest, entry.Key)) continue;
             if (Count == limit || _bytes >= BytesMax) return true;
-            var done = Add(entry);
-            Rest = options.Order == KvScanOrder.Ascending
-                ? KeyIntervals.Behind(rest, done.End) : KeyIntervals.Before(rest, done.Start);
+            Continue(Add(entry));
         }
         return false;
     }

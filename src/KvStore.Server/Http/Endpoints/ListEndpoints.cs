@@ -1,6 +1,10 @@
 extern alias sdk;
+using KvStore.Node.SnapshotReads;
 using KvStore.Protocol.Paging;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Keys;
+using KvStore.StateMachine;
+using KvStore.Storage.Engine;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal.Watching;
 
@@ -25,23 +29,34 @@ internal static class ListEndpoints
             Content = target.Flag("keysOnly") ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues,
         };
         var whole = new PagedScan(interval.Start.Memory, interval.End.Memory, options.Order == KvScanOrder.Descending);
-        var rest = whole.Resume(target.Text("cursor"))
-            ?? throw ProblemException.Invalid(PagedScan.InvalidCursorMessage);
+        var (position, snapshot) = SnapshotToken.Split(target.Text("cursor") ?? "", call.Ranges.Map.ClusterId.Span);
+        var rest = whole.Resume(position) ?? throw ProblemException.Invalid(PagedScan.InvalidCursorMessage);
         var page = new KeyListPage(new KvRange(rest.Start, rest.End), options,
             (int)(target.Number("limit", LimitMax, min: 1) ?? LimitDefault))
         {
             Delimiter = target.Key("delimiter") ?? [], PrefixLength = target.Key("prefix")?.Length ?? 0,
+            KeepsSnapshot = snapshot is not null || target.ReadSnapshotExtent() == SnapshotExtent.All,
+            Snapshot = snapshot is null ? null : PartsOf(snapshot, KeyspaceOf(call)),
         };
+
         HttpExchange.Of(call.Http).IsThrottledOnce = true;
-        await page.ReadAsync(call).ConfigureAwait(false);
+        try
+        {
+            await page.ReadAsync(call).ConfigureAwait(false);
+        }
+        catch (KvCompactedException)
+        {
+            throw SnapshotToken.Expired();
+        }
+
+        var cursor = CursorAfter(page, whole, call);
         return call.SendJsonAsync(json =>
         {
             json.WriteObjects("items", page.Entries, entry => json.WriteEntry(entry, options.Content));
             if (page.Delimiter.Length > 0)
                 json.WriteObjects("prefixes", page.Prefixes, prefix => json.WriteBytes("prefix", prefix.Span));
             else json.WriteString("readToken", WatchPositions.Of(target.Keyspace, page.Positions).ToText());
-            if (page.Rest is { } left)
-                json.WriteString("cursor", whole.CursorAt((whole.IsDescending ? left.End : left.Start).Span));
+            if (cursor is not null) json.WriteString("cursor", cursor);
         });
     }
 
@@ -53,9 +68,40 @@ internal static class ListEndpoints
         await call.SendJsonAsync(json => json.WriteNumber("count", count)).ConfigureAwait(false);
     }
 
-    private static KvScanOptions OptionsOf(RequestTarget target) => new()
+    private static KvScanOptions OptionsOf(RequestTarget target)
     {
-        Consistency = (KvConsistency)target.ReadConsistency(),
-        MaxStaleness = TimeSpan.FromMilliseconds(target.ReadMaxStaleness()),
-    };
+        var options = new KvScanOptions
+        {
+            Consistency = (KvConsistency)target.ReadConsistency(),
+            MaxStaleness = TimeSpan.FromMilliseconds(target.ReadMaxStaleness()),
+        };
+        return target.ReadSnapshotExtent() == SnapshotExtent.Range
+            ? options with { Isolation = KvScanIsolation.PerRange } : options;
+    }
+
+    /// <summary>Returns null after the last page.</summary>
+    private static string? CursorAfter(KeyListPage page, PagedScan whole, HttpCall call)
+    {
+        if (page.Rest is not { } rest) return null;
+        var position = whole.CursorAt((whole.IsDescending ? rest.End : rest.Start).Span);
+        if (page is not { KeepsSnapshot: true, Snapshot: { } parts }) return position;
+
+        var keyspace = KeyspaceOf(call);
+        var snapshot = new SnapshotRevisions(
+            [.. parts.Select(part => (keyspace, part.Interval.Start.Memory, new Revision(part.Revision)))]);
+        return SnapshotToken.AddTo(position, snapshot, call.Ranges.Map.ClusterId.Span);
+    }
+
+    private static List<WatchPosition> PartsOf(SnapshotRevisions snapshot, KeyspaceId keyspace)
+    {
+        if (snapshot.Parts.Any(part => part.Keyspace != keyspace)) throw SnapshotToken.Expired();
+        return
+        [
+            .. snapshot.Parts.Select(part =>
+                new WatchPosition(new KvRange(part.Keys.Start, part.Keys.End), RangeId: 0, part.Revision.Value)),
+        ];
+    }
+
+    private static KeyspaceId KeyspaceOf(HttpCall call) =>
+        call.Ranges.Resolve(call.Target.Keyspace, default, null).Keyspace;
 }

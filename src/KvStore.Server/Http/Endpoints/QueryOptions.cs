@@ -21,6 +21,14 @@ internal static class QueryOptions
         _ => throw ProblemException.Invalid("consistency: expected linearizable, quorum, follower, bounded or stale"),
     };
 
+    public static SnapshotExtent ReadSnapshotExtent(this RequestTarget target) => target.Text("snapshot") switch
+    {
+        null or "page" => SnapshotExtent.Page,
+        "all" => SnapshotExtent.All,
+        "range" => SnapshotExtent.Range,
+        _ => throw ProblemException.Invalid("snapshot: expected all, page or range"),
+    };
+
     public static uint ReadMaxStaleness(this RequestTarget target) =>
         (uint)(target.Number("maxStalenessMs", uint.MaxValue, min: 1) ?? StalenessMillisecondsDefault);
 

@@ -5,12 +5,13 @@ using KvStore.Server.Forwarding;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
 
-/// <summary>Transfers across groups must apply exactly once, and every snapshot must show the same total.</summary>
+/// <summary>Transfers across groups must apply exactly once, and every plain scan must show the same total.</summary>
 internal sealed class Bank(StackWorld world) : Workload(world)
 {
     private const string LargeKey = "a/large";
 
     private readonly Receipts _receipts = new(world, "transfer");
+    private readonly Wallets _wallets = new(world);
 
     public override bool SurvivesSwitchover => true;
 
@@ -19,20 +20,28 @@ internal sealed class Bank(StackWorld world) : Workload(world)
         .Where(entry => entry.KeyText.Contains("/account/", StringComparison.Ordinal)).Sum(entry => NumberOf(entry));
 
     /// <summary>Stores a value that makes a response too large for a peer frame.</summary>
-    public override Task PrepareAsync(Caller caller) =>
-        caller.Client.PutAsync(LargeKey, new string('x', Peer.FrameBytesLimit)).AsTask();
+    public override async Task PrepareAsync(Caller caller)
+    {
+        await caller.Client.PutAsync(LargeKey, new string('x', Peer.FrameBytesLimit));
+        await _wallets.PrepareAsync(caller);
+    }
 
     public override async Task StepAsync(Caller caller)
     {
-        var (client, kind) = (caller.Client, World.Random.Next(5));
+        var (client, kind) = (caller.Client, World.Random.Next(7));
+        if (kind >= 5)
+        {
+            await _wallets.StepAsync(caller);
+            return;
+        }
         if (kind == 0)
         {
-            var options = new KvScanOptions { Isolation = KvScanIsolation.Snapshot, PageSize = 50 };
+            var options = World.Random.Chance(50) ? null : new KvScanOptions { PageSize = 50 };
             var before = World.Primary.Core.NewestMap()!;
             var scan = await caller.TryAsync("scan",
                 () => client.ScanAsync(KvRange.All, options).ToListAsync().AsTask(),
                 error => error is KvCompactedException && (Excuses.HadMerge(before) || Excuses.HadSwitchover()));
-            Require(!scan.IsDone || TotalOf(scan.Value) == 0, () => $"a snapshot has the total {TotalOf(scan.Value)}");
+            Require(!scan.IsDone || TotalOf(scan.Value) == 0, () => $"a scan has the total {TotalOf(scan.Value)}");
             return;
         }
         var (from, to) = (AnyKey($"account/{World.Random.Next(2)}"), AnyKey($"account/{2 + World.Random.Next(2)}"));

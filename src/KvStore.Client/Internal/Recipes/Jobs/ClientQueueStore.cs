@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Snapshots;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Queues;
 
@@ -27,6 +28,16 @@ internal sealed class ClientQueueStore(IKvClient client) : IQueueStore
 
     public Task<long> CountAsync(QueueInterval keys, CancellationToken cancellationToken) =>
         client.CountAsync(RangeOf(keys), cancellationToken: cancellationToken);
+
+    public Task<long[]> CountEachAsync(QueueInterval[] intervals, CancellationToken cancellationToken)
+    {
+        if (client is not KvClient real)
+            return Task.WhenAll(intervals.Select(each => CountAsync(each, cancellationToken)));
+
+        var keyspace = real.Keyspace(real.Options.DefaultKeyspace);
+        return new SnapshotScan(keyspace, KvScanOptions.Default)
+            .CountEachAsync([.. intervals.Select(each => keyspace.Prefix.Add(RangeOf(each)))], cancellationToken);
+    }
 
     public async Task<HashSet<string>?> FindHeldAsync(QueueKeys queue, IReadOnlyList<string> locks,
         CancellationToken cancellationToken)

@@ -48,7 +48,10 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
     private async Task<(DateTimeOffset NextDue, bool HasStarted)> ScanAsync(CancellationToken cancellationToken)
     {
         var (now, nextDue, started) = (source.Clock.GetUtcNow(), DateTimeOffset.MaxValue, new List<string>());
-        var options = new KvScanOptions { PageSize = PageSize, Content = source.Content };
+        var options = new KvScanOptions
+        {
+            PageSize = PageSize, Content = source.Content, Isolation = KvScanIsolation.PerRange,
+        };
         foreach (var prefix in source.Lists)
         {
             await foreach (var entry in client.ScanAsync(KvRange.Prefix(prefix), options, cancellationToken)

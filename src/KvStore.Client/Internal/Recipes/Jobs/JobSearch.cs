@@ -245,7 +245,10 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         var (now, fresh) = (source.Clock.GetUtcNow(), new List<JobCandidate>());
         // Request 50% more keys than are needed, because the first jobs of the list may already be running, and running
         // jobs do not count as candidates.
-        var options = new KvScanOptions { PageSize = window + (window / 2), Content = source.Content };
+        var options = new KvScanOptions
+        {
+            PageSize = window + (window / 2), Content = source.Content, Isolation = KvScanIsolation.PerRange,
+        };
         await foreach (var entry in source.Client.ScanAsync(KvRange.Prefix(prefix), options).ConfigureAwait(false))
         {
             if (source.Parse(entry) is not { } job) continue;
