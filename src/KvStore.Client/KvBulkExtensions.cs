@@ -66,14 +66,14 @@ public static class KvBulkExtensions
     /// it again to delete the rest. The caller needs permission to read and to write the interval.
     /// </summary>
     /// <param name="keys">The client or keyspace.</param>
-    /// <param name="range">The interval. <see cref="KvRange.All"/> selects all keys of the client.</param>
+    /// <param name="range">The interval. Only <see cref="KvRange.All"/> selects all keys of the client.</param>
     /// <param name="options">The timeout and the fence of each step, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The number of deleted keys.</returns>
     /// <exception cref="KvException">A step failed. The keys of earlier steps remain deleted.</exception>
     public static Task<long> DeleteInStepsAsync(this IKvOperations keys, KvRange range, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        new SteppedDeletion(keys, options).DeleteAsync(range, cancellationToken);
+        new SteppedDeletion(keys, options).DeleteAsync(CallOptionChecks.CheckDeletion(range), cancellationToken);
 
     /// <inheritdoc cref="DeleteInStepsAsync(IKvOperations, KvRange, KvWriteOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(Last)]

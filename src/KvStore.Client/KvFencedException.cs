@@ -1,7 +1,7 @@
 namespace KvStore.Client;
 
 /// <summary>The write's fencing token no longer holds the lock. Nothing was applied.</summary>
-public sealed class KvFencedException : KvException
+public class KvFencedException : KvException
 {
     /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvFencedException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using KvStore.Client.Indexes;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Indexes;
@@ -23,6 +22,10 @@ namespace KvStore.Client;
 /// <see cref="KvUnavailableException"/>, or <see cref="KvResourceExhaustedException"/> if the cluster was rejecting it
 /// for lack of resources. An operation throws <see cref="KvInvalidArgumentException"/> if it exceeds a limit, and
 /// <see cref="KvNotFoundException"/> if the keyspace does not exist.
+/// </para>
+/// <para>
+/// The calls of one client on one key take effect in the order in which they were started. Transactions on several keys
+/// and reads from any replica are not ordered, and a write whose outcome is unknown may still take effect later.
 /// </para>
 /// <para>Await each returned <see cref="ValueTask{TResult}"/> exactly once.</para>
 /// </remarks>
@@ -60,14 +63,19 @@ public sealed class KvKeyspace : IKvKeyspace
             if (options.Consistency == KvConsistency.Bounded)
                 operation.MaxStalenessMilliseconds = CallOptionChecks.StalenessOf(options.MaxStaleness);
         }
+        operation.IsOrdered = operation is { FromAnyReplica: false, AtRevision: 0 };
         var version = Submit(operation, cancellationToken);
         return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
     }
 
     /// <summary>Performs a linearizable get for a transaction, whose keyspace has no key prefix.</summary>
-    internal ValueTask<TransactionRead> ReadAsync(KvBytes key, TimeSpan timeout, CancellationToken cancellationToken)
+    internal ValueTask<TransactionRead> ReadAsync(KvBytes key, TimeSpan timeout, int attempt,
+        CancellationToken cancellationToken)
     {
         var operation = Begin(OperationKind.Get, key, timeout, cancellationToken);
+        operation.IsOfTransaction = true;
+        // A later attempt may have reserved the key, and would then wait for writes that wait for the attempt.
+        operation.IsOrdered = attempt == 1;
         return new ValueTask<TransactionRead>(operation, Submit(operation, cancellationToken));
     }
 
@@ -146,7 +154,8 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Atomically adds to an integer that is stored as decimal ASCII text. A missing key counts as 0.
+    /// Atomically adds to an integer that is stored as decimal ASCII text. A missing key counts as 0. The key keeps its
+    /// TTL or lease, unless the options set or clear the TTL.
     /// </summary>
     /// <exception cref="KvPreconditionFailedException">The value is not a signed 64-bit integer, or the sum would
     /// overflow. Nothing was changed.</exception>
@@ -156,6 +165,7 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         var operation = BeginWrite(OperationKind.Increment, _prefix.Add(key), options, cancellationToken);
         operation.Delta = delta;
+        operation.KeepsTtl |= options is null or { TimeToLive: null, ClearTimeToLive: false };
         var version = Submit(operation, cancellationToken);
         return new ValueTask<IncrementResult>(operation, version);
     }
@@ -333,17 +343,20 @@ public sealed class KvKeyspace : IKvKeyspace
 
     internal KeyPrefix Prefix => _prefix;
 
-    internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, bool usesTtl,
-        KvWriteOptions? options, CancellationToken cancellationToken)
+    internal ValueTask<KvTransactionResult> CommitAsync(SerializedTransaction transaction, KvWriteOptions? options,
+        CancellationToken cancellationToken)
     {
         CallOptionChecks.RefuseTtl(options,
             "The options of a transaction cannot have a TTL. Use KvOperation.WithTimeToLive on a put.");
         // An interval that covers the whole keyspace has an empty start key, so the smallest valid key is used to route
         // the transaction.
-        var operation =
-            BeginWrite(OperationKind.Transaction, key.IsEmpty ? new byte[1] : key.Memory, options, cancellationToken);
-        operation.Value = transaction;
-        operation.UsesTtl = usesTtl;
+        var key = transaction.Key.IsEmpty ? new byte[1] : transaction.Key.Memory;
+        var operation = BeginWrite(OperationKind.Transaction, key, options, cancellationToken);
+        operation.Value = transaction.Bytes;
+        operation.UsesTtl = transaction.UsesTtl;
+        operation.IsOrdered = transaction.IsOnOneKey;
+        operation.MayReturnValue = transaction.MayReturnValue;
+        operation.Feature = transaction.Feature;
         var version = Submit(operation, cancellationToken);
         return _prefix.Strip(new ValueTask<KvTransactionResult>(operation, version));
     }
@@ -389,6 +402,7 @@ public sealed class KvKeyspace : IKvKeyspace
         var fence = options?.Fence is { } given ? CallOptionChecks.LockNameOf(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
         if (kind is OperationKind.Put or OperationKind.Increment) SelfConflicts.Report(this, key);
+        operation.IsOrdered = kind != OperationKind.Load;
         if (options is null) return operation;
         operation.Lease = options.Lease.Value;
         operation.KeyVersion = options.Version;

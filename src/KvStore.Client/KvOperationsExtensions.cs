@@ -156,7 +156,8 @@ public static class KvOperationsExtensions
     /// <c>DeleteInStepsAsync</c> if the deletion does not have to be atomic.
     /// </summary>
     /// <param name="keys">The client or keyspace.</param>
-    /// <param name="range">The interval. Use <see cref="KvRange.Prefix"/> for a prefix.</param>
+    /// <param name="range">The interval. Use <see cref="KvRange.Prefix"/> for a prefix. Only
+    /// <see cref="KvRange.All"/> selects all keys.</param>
     /// <param name="options">The options of each step, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call. Some keys may already have been deleted.</param>
     /// <returns>The number of deleted keys.</returns>
@@ -164,7 +165,7 @@ public static class KvOperationsExtensions
     /// <see cref="Transactions.KvTransaction.CommitAsync"/>. The keys of earlier steps remain deleted.</exception>
     public static Task<long> DeleteAsync(this IKvOperations keys, KvRange range, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        new IntervalDeletion(keys, options).DeleteAsync(range, cancellationToken);
+        new IntervalDeletion(keys, options).DeleteAsync(CallOptionChecks.CheckDeletion(range), cancellationToken);
 
     /// <inheritdoc cref="DeleteAsync(IKvOperations, KvRange, KvWriteOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(Last)]

@@ -7,8 +7,11 @@ namespace KvStore.Client;
 /// <param name="End">The exclusive end, or empty for the end of the keyspace.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
-    /// <summary>All keys of the keyspace.</summary>
-    public static KvRange All => default;
+    /// <summary>All keys of the keyspace. A deletion refuses any other interval whose bounds are both empty.</summary>
+    public static KvRange All => new(default, default) { IsAll = true };
+
+    /// <summary>Whether the caller has asked for all keys by name. It does not affect equality.</summary>
+    internal bool IsAll { get; private init; }
 
     /// <summary>Returns the interval from a key (inclusive) to the end of the keyspace.</summary>
     public static KvRange From(KvBytes start) => new(start, default);
@@ -26,4 +29,10 @@ public readonly record struct KvRange(KvBytes Start, KvBytes End)
         end[length - 1]++;
         return new(prefix, new KvBytes(end.AsMemory(0, length)));
     }
+
+    /// <summary>Returns whether both intervals have the same bounds.</summary>
+    public bool Equals(KvRange other) => Start == other.Start && End == other.End;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Start, End);
 }

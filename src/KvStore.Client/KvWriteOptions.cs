@@ -16,9 +16,9 @@ public sealed record KvWriteOptions
     public KvLeaseId Lease { get; init; }
 
     /// <summary>
-    /// The key's TTL (time to live): the cluster deletes the key after this time, and never earlier. With null the
-    /// write clears an existing TTL, unless <see cref="KeepTimeToLive"/> is set. The value must be greater than 0 and
-    /// at most 9,000,000,000 s, and it is rounded up to whole milliseconds.
+    /// The key's TTL (time to live): the cluster deletes the key after this time, and never earlier. With null, a put
+    /// or compare-and-swap clears an existing TTL unless <see cref="KeepTimeToLive"/> is set, and an increment keeps
+    /// it. The value must be greater than 0 and at most 9,000,000,000 s, and it is rounded up to whole milliseconds.
     /// </summary>
     /// <remarks>
     /// Put, compare-and-swap and increment accept a TTL; in a transaction, use
@@ -32,6 +32,12 @@ public sealed record KvWriteOptions
     /// or has no TTL. The same restrictions apply as for <see cref="TimeToLive"/>.
     /// </summary>
     public bool KeepTimeToLive { get; init; }
+
+    /// <summary>
+    /// Whether an increment removes the key's TTL and lease, as a put does by default. It cannot be combined with
+    /// <see cref="TimeToLive"/> or <see cref="KeepTimeToLive"/>, and an atomic update does not accept it.
+    /// </summary>
+    public bool ClearTimeToLive { get; init; }
 
     /// <summary>
     /// Sets the key's version explicitly, as a restore does. It must be at most <see cref="long.MaxValue"/>. With the

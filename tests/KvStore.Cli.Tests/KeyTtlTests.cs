@@ -16,6 +16,9 @@ public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>, ID
         Assert.Equal(3, (await RunAsync("ttl", "k", "1h")).ExitCode);
         await AssertHoursAfterAsync(1, "put", "k", "1", "--ttl", "1h");
         await AssertHoursAfterAsync(1, "incr", "k", "--keep-ttl", "--ttl", "9h");
+        await AssertHoursAfterAsync(1, "incr", "k", "0");
+        Assert.Equal(0, (await RunAsync("incr", "k", "0", "--clear-ttl")).ExitCode);
+        Assert.Equal("none\n", (await RunAsync("ttl", "k")).Output);
         await AssertHoursAfterAsync(2, "cas", "k", "2", "3", "--ttl", "2h");
         await AssertHoursAfterAsync(3, "txn", "--then", "put k 4 --ttl 3h");
         await AssertHoursAfterAsync(3, "txn", "--then", "put k 5 --keep-ttl");

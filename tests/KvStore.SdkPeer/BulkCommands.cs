@@ -11,6 +11,9 @@ internal sealed class BulkCommands(Connection connection)
     public async Task DeleteAtomicallyAsync(string prefix) =>
         await Client.Transaction().Then(KvOperation.Delete(KvRange.Prefix(prefix))).CommitAsync();
 
+    public async Task DeleteBetweenAsync(string start, string end) =>
+        await Client.Transaction().AcrossRanges().Then(KvOperation.Delete(new KvRange(start, end))).CommitAsync();
+
     public async Task<string?[]> GetManyAsync(string[] keys) =>
         [.. (await Client.GetManyAsync(keys)).Select(entry => entry?.ValueText)];
 

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using KvStore.Client;
+using KvStore.Client.Elections;
+using KvStore.Client.Locks;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -58,7 +60,12 @@ internal sealed class Connection
 
     public async Task DisconnectAsync()
     {
-        foreach (var held in _held.Values) await held.DisposeAsync();
+        foreach (var held in _held.Values)
+        {
+            if (held is KvLock locked) await locked.AbandonAsync();
+            else if (held is KvLeadership leadership) await leadership.AbandonAsync();
+            else await held.DisposeAsync();
+        }
         if (_client is not null) await CloseAsync();
     }
 

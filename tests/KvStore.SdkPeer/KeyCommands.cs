@@ -55,6 +55,16 @@ internal sealed class KeyCommands(Connection connection)
 
     public async Task<long> IncrementAsync(string key) => (await Client.IncrementAsync(key)).Value;
 
+    public Task<object?[]> StartInOrderAsync(string key, string[] calls, int[] numbers) =>
+        Task.WhenAll(calls.Zip(numbers, async Task<object?> (call, number) => call switch
+        {
+            "put" => await PutAsync(key, $"{number}") > 0,
+            "increment" => (await Client.IncrementAsync(key, number)).Value,
+            "delete" => await DeleteAsync(key),
+            "set_ttl" => await SetTtlAsync(key, number),
+            _ => await GetAsync(key),
+        }));
+
     public async Task<string> ReserveAsync(string key, long maximum) =>
         $"{(await Client.UpdateAsync(key, KvUpdate.Increment(maximum: maximum))).Number}";
 

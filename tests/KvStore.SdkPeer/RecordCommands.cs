@@ -69,7 +69,7 @@ internal sealed class RecordCommands(Connection connection)
     });
 
     public async Task<long> IncrementWithTtlAsync(string key, bool keepTtl) =>
-        (await Client.IncrementAsync(key, 1, new KvWriteOptions { KeepTimeToLive = keepTtl })).Value;
+        (await Client.IncrementAsync(key, 1, new KvWriteOptions { ClearTimeToLive = !keepTtl })).Value;
 
     public async Task<bool[]> CreateStrictIndexAsync(string prefix, string name)
     {

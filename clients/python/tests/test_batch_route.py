@@ -69,9 +69,9 @@ def test_writes_apply_once_if_their_frames_are_lost(url: str, name: str, seed: i
     async def main() -> list[int]:
         generator = random.Random(seed)
         async with through_proxy(url, lambda content: content[: generator.randrange(len(content))]) as kv:
-            return await asyncio.gather(*(kv.increment(name) for _ in range(40)))
+            return await asyncio.gather(*(kv.increment(f"{name}/{number % 20}") for number in range(60)))
 
-    assert sorted(asyncio.run(main())) == list(range(1, 41))
+    assert asyncio.run(main()) == [1] * 20 + [2] * 20 + [3] * 20
 
 
 def test_a_burst_of_writes_reuses_few_idempotency_keys(url: str, name: str) -> None:

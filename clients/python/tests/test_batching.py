@@ -1,6 +1,7 @@
 """How concurrent calls of the asyncio client share requests, against a local server that the tests script."""
 
 import asyncio
+import itertools
 import random
 import time
 import tracemalloc
@@ -20,6 +21,7 @@ from scripted_node import PROBLEM_TYPE, Exchange, ScriptedNode, frame, problem, 
 ATTEMPT_TIMEOUT = 100
 KEPT = b'{"deleted":0}'
 Deletion = asyncio.Task[bool]
+numbers = itertools.count()
 
 
 @dataclass
@@ -28,7 +30,8 @@ class Scene:
     kv: aio.Client
 
     def delete(self, count: int) -> list[Deletion]:
-        return [asyncio.create_task(self.kv.delete(f"key{number}", if_revision=7)) for number in range(count)]
+        """Each call has its own key, because the calls on one key wait for each other."""
+        return [asyncio.create_task(self.kv.delete(f"key{next(numbers)}", if_revision=7)) for _ in range(count)]
 
     async def batch(self, count: int) -> tuple[list[Deletion], Exchange]:
         """Starts deletions, and returns them with their batch."""

@@ -26,7 +26,7 @@ def test_keys_are_relative_to_the_prefix(app: kvstore.Client, kv: kvstore.Client
     numbered = app.update("c", update.numbered_put("d", "")).key
     assert [entry.key for entry in app.scan()] == [b"a/1", b"b", b"c", numbered]
     assert (app.count(Range(end="c")), list(app.prefixes("")), app.set_ttl("b", 60)) == (2, [b"a/"], True)
-    assert app.commit([when.exists("c")], then=[op.delete(Range())]).results[0].count == 4
+    assert app.commit([when.exists("c")], then=[op.delete(Range.all())]).results[0].count == 4
     assert [entry.key.decode() for entry in kv.scan(name)] == outside
 
 

@@ -6,7 +6,7 @@ import type { Entry, EntryJson } from "./entry.js";
 import { Lease, type GrantOptions } from "./lease.js";
 import { claim, Lock, type LockOptions } from "./lock.js";
 import {
-  readResult, type Commit, type CommitJson, type CommitResult, type Integer, type Update,
+  readResult, type AllKeys, type Commit, type CommitJson, type CommitResult, type Integer, type Update,
 } from "./operations.js";
 import type {
   CallOptions, ClientOptions, DropKeyspaceOptions, Expiry, FenceOptions, IncrementOptions, KeyspaceOptions, PageOptions,
@@ -14,13 +14,17 @@ import type {
 } from "./options.js";
 import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
+<<<<<<< HEAD
 import {
   checkDeletion, checkRange, extentOf, getEntry, keyPath, readCall, readPage, readPages, revisionOf,
 } from "./reads.js";
+=======
+import { checkRange, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
+>>>>>>> e697b1455 (Keep the order of calls, and make the defaults of writes safe)
 import { Scheduler } from "./scheduler.js";
 import { Index, readStatus, type IndexStatus, type StatusJson } from "./secondary-index.js";
 import { readSnapshot } from "./snapshot-read.js";
-import { checkDeletableRange, deleteInSteps } from "./stepped-deletion.js";
+import { checkDeletableRange, checkDeletion, deleteInSteps } from "./stepped-deletion.js";
 import { incrementClearingTtl, Transaction, ttlChange, type Edit } from "./transaction.js";
 import { Transport } from "./transport.js";
 import { Watch } from "./watch.js";
@@ -111,7 +115,7 @@ export class Client implements AsyncDisposable {
   /** Changes only the key's TTL, or removes it for null. Returns false if the key is missing. */
   async setTtl(key: Bytes, ttlMs: number | null, options: FenceOptions = {}): Promise<boolean> {
     const commit = { if: [{ key, exists: true }], then: [{ setTtl: ttlChange(key, ttlMs) }] };
-    return (await this.commit(commit, options)).succeeded;
+    return (await this.#commit(commit, options, keyPath(this.#transport, key))).succeeded;
   }
 
   /** Deletes a key and returns whether it existed. For a prefix, use `deleteInSteps` or `commit`. */
@@ -122,9 +126,9 @@ export class Client implements AsyncDisposable {
   /**
    * Deletes a range of any size with many short transactions, and returns the number of keys. The deletion is not
    * atomic, and keys that are written meanwhile may remain. After a failure, call it again to delete the rest. An empty
-   * prefix or bound is refused, so pass `{}` to delete all keys.
+   * prefix or bound is refused, so pass `{ all: true }` to delete all keys.
    */
-  async deleteInSteps(range: Range, options: FenceOptions = {}): Promise<number> {
+  async deleteInSteps(range: Range | AllKeys, options: FenceOptions = {}): Promise<number> {
     return deleteInSteps(this.#transport, checkDeletableRange(range), options.signal,
       async keys => (await this.commit({ then: [{ delete: keys }] }, options)).results[0]?.count ?? 0);
   }
@@ -190,15 +194,8 @@ export class Client implements AsyncDisposable {
   }
 
   /** Commits conditions and operations over any keys in one request. */
-  async commit(commit: Commit, { fence, signal }: FenceOptions = {}): Promise<CommitResult> {
-    const { prefix } = this.#transport;
-    const operations = [...commit.then ?? [], ...commit.else ?? []];
-    operations.forEach(checkDeletion);
-    const { succeeded, results, warning } = await this.#transport.json<CommitJson>({
-      operation: "transaction", method: "POST", path: `${this.#transport.keyspace}/transactions`,
-      body: { ...prefix.addTo(commit), fence }, signal, isWrite: operations.some(operation => !("get" in operation)),
-    });
-    return { succeeded, results: results.map(result => readResult(prefix, result)), ...warning && { warning } };
+  commit(commit: Commit, options: FenceOptions = {}): Promise<CommitResult> {
+    return this.#commit(commit, options);
   }
 
   /**
@@ -270,6 +267,17 @@ export class Client implements AsyncDisposable {
     const path = `keyspaces/${segment(name)}/drop`;
     const body = keepGrants ? { keepGrants } : undefined;
     await this.#transport.json({ operation: "keyspace.drop", method: "POST", path, body, isWrite: true, signal });
+  }
+
+  async #commit(commit: Commit, { fence, signal }: FenceOptions, orderedAs?: string): Promise<CommitResult> {
+    const { prefix } = this.#transport;
+    const checked = { ...commit, then: commit.then?.map(checkDeletion), else: commit.else?.map(checkDeletion) };
+    const isWrite = [...commit.then ?? [], ...commit.else ?? []].some(operation => !("get" in operation));
+    const { succeeded, results, warning } = await this.#transport.json<CommitJson>({
+      operation: "transaction", method: "POST", path: `${this.#transport.keyspace}/transactions`,
+      body: { ...prefix.addTo(checked), fence }, signal, isWrite, orderedAs,
+    });
+    return { succeeded, results: results.map(result => readResult(prefix, result)), ...warning && { warning } };
   }
 
   #write(operation: string, method: string, key: Bytes, options: PutOptions, body?: Call["body"]): Call {

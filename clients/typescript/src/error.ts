@@ -17,7 +17,7 @@ const brand = Symbol.for("@kvstore/client.KvError");
 export class KvError extends Error {
   override readonly name = "KvError";
   /**
-   * The server's error code, such as `FENCED`. The client's own codes are `CONFLICT`, `LOCK_TIMEOUT`,
+   * The server's error code, such as `FENCED`. The client's own codes are `CONFLICT`, `LEASE_LOST`, `LOCK_TIMEOUT`,
    * `UNTRUSTED_CERTIFICATE` and `CLOSED`.
    */
   readonly code: string;

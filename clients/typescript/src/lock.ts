@@ -1,5 +1,5 @@
 import type { Bytes } from "./bytes.js";
-import { KvError } from "./error.js";
+import { hasCode, KvError } from "./error.js";
 import { Lease, type LeaseOptions } from "./lease.js";
 import type { Fence } from "./options.js";
 import { linkedController } from "./signals.js";
@@ -23,6 +23,7 @@ export class Lock implements AsyncDisposable {
   /** Aborted when the lock has been released or may have been lost. */
   readonly signal: AbortSignal;
   readonly #lease: Lease;
+  #isReleased = false;
 
   /** @internal */
   constructor(lease: Lease, fence: Fence) {
@@ -36,14 +37,26 @@ export class Lock implements AsyncDisposable {
     return this.#lease.safeForMs;
   }
 
-  /** Releases the lock. It is safe to call again. */
+  /** Releases the lock. The first call throws `LEASE_LOST` if the lock was lost before. It is safe to call again. */
   release(): Promise<void> {
-    return this.#lease.revoke();
+    return this.#end(() => this.#lease.revoke());
   }
 
-  /** Like `release`, but a failure is only logged, because the lock then expires. */
+  /** Like `release`, but a failure of the request is only logged, because the lock then expires. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#lease.dispose();
+    return this.#end(() => this.#lease.dispose());
+  }
+
+  async #end(release: () => Promise<void>): Promise<void> {
+    // Closing the client is no loss, but gives the lock up.
+    const wasLost = !this.#isReleased && this.signal.aborted && !hasCode(this.signal.reason, "CLOSED");
+    this.#isReleased = true;
+    if (!wasLost) return release();
+
+    await this.#lease.dispose();
+    const detail = `'${this.fence.lock}' was lost before its release, so another holder may have run at the same time. `
+      + "Check the work that it protected, and pass its fence with every write (see the upgrade steps of 0.10.0).";
+    throw new KvError({ code: "LEASE_LOST", detail }, { cause: this.signal.reason });
   }
 }
 

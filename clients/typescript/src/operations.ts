@@ -9,6 +9,11 @@ export type Integer = number | bigint;
 /** One key, all keys with a prefix, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type Keys = { key: Bytes } | { prefix: Bytes } | { start: Bytes; end?: Bytes } | { end: Bytes };
 
+/** Selects all keys of the client for a deletion, which refuses an empty prefix. */
+export interface AllKeys {
+  all: true;
+}
+
 /** Compares a property of keys. For a missing key, the integer, the revisions and the version are 0. */
 export type Condition = Keys & { op?: "eq" | "ne" | "lt" | "le" | "gt" | "ge" } & (
   | { value: Bytes } | { integer: Integer } | { exists: boolean } | { lease: string }
@@ -27,14 +32,17 @@ export type Update = { initialTtlMs?: number } & (
   | { jsonPatch: readonly object[] }
   | { mergePatch: object });
 
-/** A step of a commit. `setTtl` needs an existing key, and removes its TTL if `ttlMs` is absent. */
+/**
+ * A step of a commit. `setTtl` needs an existing key, and removes its TTL if `ttlMs` is absent. `enqueue` fails the
+ * commit if its `id` is in use, unless it has `ifAbsent`.
+ */
 export type Operation =
   | { get: Keys & { limit?: number; reverse?: boolean; keysOnly?: boolean; countOnly?: boolean } }
   | { put: { key: Bytes; value: Bytes; keepTtl?: boolean } & Expiry }
-  | { delete: Keys }
+  | { delete: Keys | AllKeys }
   | { update: { key: Bytes } & Update & Expiry }
   | { setTtl: { key: Bytes; ttlMs?: number } }
-  | { enqueue: { queue: string; payload: Bytes; notBeforeMs?: number; id?: string } };
+  | { enqueue: { queue: string; payload: Bytes; notBeforeMs?: number; id?: string; ifAbsent?: boolean } };
 
 /** Runs `then` if all conditions in `if` hold, and otherwise `else`. */
 export interface Commit {
@@ -57,7 +65,7 @@ export interface OperationResult {
   entries: Entry[];
   /** The number of keys that a get matched, a delete removed or an update changed. */
   count: number;
-  /** The id of the job that an enqueue added. It is absent if the operation's own `id` was in use. */
+  /** The id of the job that an enqueue added. It is absent if `ifAbsent` has found the `id` in use. */
   id?: string;
 }
 

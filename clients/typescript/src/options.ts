@@ -142,8 +142,8 @@ export interface PutOptions extends WriteOptions, Expiry {
 
 export interface IncrementOptions extends WriteOptions, Expiry {
   /**
-   * The default is true. With false, the increment removes the key's TTL and lease, as .NET's `IncrementAsync` does by
-   * default. It then runs as a transaction, which can conflict, and takes no `ifRevision`.
+   * The default is true. With false, the increment removes the key's TTL and lease. It then runs as a
+   * transaction, which can conflict, and takes no `ifRevision`.
    */
   keepTtl?: boolean;
 }

@@ -19,7 +19,7 @@ const members: Partial<Record<string, string>> = {
   "rate_limiter.acquire": "granted", "scan": "items", "scheduler.complete": "succeeded", "scheduler.delete": "count",
   "scheduler.list": "items", "scheduler.pause": "count", "scheduler.resume": "count", "scheduler.run_now": "count",
   "scheduler.schedule": "nextRunMs", "scheduler.take": "id", "scheduler.wait": "available", "transaction": "succeeded",
-  "scheduler.list_failures": "items", "update": "changed",
+  "scheduler.list_failures": "items", "update": "changed", "writes": "results",
 };
 
 /**

@@ -1,8 +1,12 @@
 import { copy, toBase64Url, toBytes, type Bytes, type BytesMember } from "./bytes.js";
 import type { Reply } from "./connector.js";
 import { Entry, type EntryJson } from "./entry.js";
+<<<<<<< HEAD
 import type { Operation } from "./operations.js";
 import type { PageOptions, Range, RangeReadOptions, ReadOptions, ScanOptions } from "./options.js";
+=======
+import type { PageOptions, Range, ReadOptions, ScanOptions } from "./options.js";
+>>>>>>> e697b1455 (Keep the order of calls, and make the defaults of writes safe)
 import { classOf } from "./platform.js";
 import type { Transport } from "./transport.js";
 import { keyQuery, type Call, type Query } from "./wire.js";
@@ -31,13 +35,6 @@ export function checkRange(range: unknown): Range {
   const slip = bounds.find(([name, key]) => key === undefined && name !== "start" && name !== "end");
   if (slip) throw new TypeError(`The range's ${slip[0]} is undefined. To select all keys, pass {}.`);
   return Object.fromEntries(defined.map(([name, key]) => [name, copy(key)]));
-}
-
-/** Refuses a deletion with a bound that is named but has no value, which the server would take for an open bound. */
-export function checkDeletion(operation: Operation): void {
-  const slip = "delete" in operation && Object.entries(operation.delete as Record<string, unknown>)
-    .find(([, key]) => key === undefined || key === null);
-  if (slip) throw new TypeError(`The ${slip[0]} of a delete is ${String(slip[1])}. For an open bound, omit it.`);
 }
 
 /** Returns a read, whose keys are in the encoding that reaches every key. */

@@ -13,8 +13,8 @@ export type Schedule = ({
   /** An id such as `Europe/Berlin`. The default is UTC. */
   timeZone?: string;
   /**
-   * Whether the day of the month and the day of the week must both match, or either as in crontab. The default is
-   * both, with a warning if `cron` restricts both.
+   * Whether the day of the month and the day of the week must both match, or either as in crontab. A new `cron`
+   * that restricts both is refused without it.
    */
   dayMatch?: "both" | "either";
   at?: undefined;

@@ -1,21 +1,32 @@
 // Deletes a range of any size with many short transactions. SteppedDeletion.cs in the .NET SDK explains the design.
-import { toBytes } from "./bytes.js";
+import { toBytes, type Bytes } from "./bytes.js";
 import type { EntryJson } from "./entry.js";
 import { KvError } from "./error.js";
-import type { Keys } from "./operations.js";
+import type { AllKeys, Keys, Operation } from "./operations.js";
 import type { Range } from "./options.js";
+import { classOf } from "./platform.js";
 import { checkRange, readPage } from "./reads.js";
 import type { Transport } from "./transport.js";
 
 const stepKeysMax = 1000;
 
-/** Returns a copy of a range. It refuses a bound that is named but empty, which would select more keys. */
-export function checkDeletableRange(range: Range): Range {
-  const checked = checkRange(range);
-  for (const name of Object.keys(range) as (keyof Range)[])
-    if (toBytes(checked[name] ?? "").length === 0)
-      throw new TypeError(`The ${name} of a deletion must not be empty. Omit it, or pass {} to delete all keys.`);
-  return checked;
+/** Returns a copy of a range. It refuses a bound that is named but empty, and a range without any bound. */
+export function checkDeletableRange(range: Range | AllKeys): Range {
+  const members = Object.entries(classOf(range) === "Object" ? range : {}) as [string, unknown][];
+  // No key is smaller than a zero byte.
+  if (members.length === 1 && (range as Partial<AllKeys>).all === true) return { start: "\0" };
+
+  const [slip] = members.find(([, key]) => key === undefined || key === null || toBytes(key as Bytes).length === 0)
+    ?? (members.length === 0 ? ["range"] : []);
+  if (slip === undefined) return checkRange(range);
+  throw new TypeError(`The ${slip} of a deletion is empty or undefined, as if a variable were not set. For an open `
+    + "bound, omit it. To delete all keys, pass { all: true } (see the upgrade steps of 0.10.0).");
+}
+
+/** Returns the operation, with the range of a deletion as `checkDeletableRange` returns it. */
+export function checkDeletion(operation: Operation): Operation {
+  if (!("delete" in operation) || (operation.delete as { key?: Bytes }).key !== undefined) return operation;
+  return { delete: checkDeletableRange(operation.delete as Range | AllKeys) as Keys };
 }
 
 /**

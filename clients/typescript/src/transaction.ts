@@ -64,18 +64,14 @@ export class Transaction {
       const [outcome] = await Promise.allSettled([(async () => body(attempt))()]);
       attempt.#isFinished = true;
       const reads = transport.prefix.addTo({ if: attempt.#conditions });
-      const areReadsCurrent = async () => reads.if.length === 0 || Boolean(await send({ ...check, body: reads }));
+      const areReadsCurrent = async () => reads.if.length === 0 || await send({ ...check, body: reads });
       if (outcome.status === "fulfilled") {
         const writes = transport.prefix.addTo({ then: [...attempt.#writes.values(), ...attempt.#jobs] });
         const request = { ...commit.body, ...reads, ...writes };
         // The server refuses an empty transaction, but completing a job needs no other writes.
         if (commit.path === path && request.if.length + request.then.length === 0) return outcome.value;
         try {
-          const results = await send({ ...commit, headers, isWrite: true, body: request });
-          if (results) {
-            attempt.#warnOfUsedIds(results.slice(attempt.#writes.size));
-            return outcome.value;
-          }
+          if (await send({ ...commit, headers, isWrite: true, body: request })) return outcome.value;
         } catch (error) {
           // An index's refusal is a conflict if the reads that led to the write are stale.
           if (!isIndexRefusal(error) || await areReadsCurrent()) throw error;
@@ -198,7 +194,7 @@ export class Transaction {
 
   /**
    * Adds a job to a queue of the same keyspace, if the transaction commits. If the option `id` is in use, the
-   * transaction commits without the job, and logs a warning. Prefer `tryEnqueue`.
+   * transaction fails with the reason `ALREADY_EXISTS`. To commit without the job, use `tryEnqueue`.
    */
   enqueue(queue: string, payload: Bytes, { notBefore, id }: EnqueueOptions & { id?: string } = {}): void {
     this.#checkOpen();
@@ -252,15 +248,6 @@ export class Transaction {
     return read;
   }
 
-  #warnOfUsedIds(results: CommitResults): void {
-    this.#jobs.forEach(({ enqueue: { queue, id } }, index) => {
-      const result = results[index];
-      if (id === undefined || !result || result.id !== undefined) return;
-      this.#transport.warn(`A transaction has committed without the job ${id} of queue ${queue}, because that id is in `
-        + "use. Use tryEnqueue, which returns false in this case.");
-    });
-  }
-
   #checkOpen(): void {
     if (this.#isFinished) throw new TypeError("The transaction function has returned. Await all its work inside it.");
   }
@@ -304,16 +291,13 @@ function copyUpdate(update: Update): Update {
   return "mergePatch" in update || "jsonPatch" in update ? parseJson(stringifyJson(update)) as Update : update;
 }
 
-type CommitResults = { id?: string }[];
-
-/** Returns the results if the conditions hold. They do not if a standby has taken over, whose revisions are its own. */
-async function sendTransaction(transport: Transport, call: Call): Promise<CommitResults | undefined> {
+/** Returns whether the conditions hold. They do not if a standby has taken over, whose revisions are its own. */
+async function sendTransaction(transport: Transport, call: Call): Promise<boolean> {
   try {
-    const { succeeded, results = [] } = await transport.json<{ succeeded: boolean; results?: CommitResults }>(call);
-    return succeeded ? results : undefined;
+    return (await transport.json<{ succeeded: boolean }>(call)).succeeded;
   } catch (error) {
     const isUnapplied = error instanceof KvError && !(call.isWrite && error.outcomeUnknown);
-    if (isUnapplied && call.takeovers !== transport.takeovers) return undefined;
+    if (isUnapplied && call.takeovers !== transport.takeovers) return false;
     throw error;
   }
 }

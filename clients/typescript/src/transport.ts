@@ -10,6 +10,7 @@ import {
   abortError, backlogError, connectionError, foreignReplyError, replyError, successorError, withRefusal,
 } from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
+import { KeyOrder } from "./key-order.js";
 import { isVerdict, Leaders } from "./leaders.js";
 import { LockNames } from "./lock-names.js";
 import { release } from "./release.js";
@@ -66,6 +67,7 @@ export class Transport {
   readonly #signIn: SignIn | undefined;
   readonly #discovery: Discovery;
   readonly #leaders: Leaders;
+  readonly #order: KeyOrder;
   readonly #closed = new AbortController();
   readonly #writes = new WriteLimiter();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
@@ -82,6 +84,8 @@ export class Transport {
     this.lockNames = new LockNames(this, options.lockScope);
     this.endpoints = new Endpoints(endpoints, options, this.warn);
     this.#leaders = new Leaders(this.endpoints, this.keyspace);
+    this.#order = new KeyOrder(this.keyspace,
+      (call, startedAt) => this.#start(call, this.#requestOf(call), reply => reply, startedAt));
     const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
     const node = this.#node = http && https && new NodeConnector(http, https, this.endpoints.given, options);
     this.#connector = node ?? new FetchConnector(options);
@@ -148,25 +152,50 @@ export class Transport {
   }
 
   async send<T>(call: Call, read: Reader<T>): Promise<T> {
-    const headers: Record<string, string> = { "Sec-KvStore-Client": "1", "User-Agent": userAgent, ...call.headers };
-    const request = {
-      endpoint: this.endpoints.current, method: call.method, target: targetOf(call), headers, body: bodyOf(call),
-      isStream: call.isStream ?? false,
-    };
+    const request = this.#requestOf(call);
     const { tracer } = this.#options;
     const span = tracer && call.operation
       ? new CallSpan(tracer, call.operation, this.keyspaceName, this.warn) : undefined;
-    if (span) Object.assign(headers, span.headers);
-    const result = call.isWrite ? this.#write(call, request, read, span)
-      : this.#retry(call, request, read, performance.now() + this.timeoutMs, span);
+    if (span) Object.assign(request.headers, span.headers);
+    const key = this.#order.keyOf(call);
+    const result = key === undefined ? this.#start(call, request, read, performance.now(), span)
+      : this.#startInOrder(key, call, request, read, span);
     return await (span ? span.around(result) : result);
   }
 
+  #requestOf(call: Call): HttpRequest {
+    return {
+      endpoint: this.endpoints.current, method: call.method, target: targetOf(call), body: bodyOf(call),
+      headers: { "Sec-KvStore-Client": "1", "User-Agent": userAgent, ...call.headers },
+      isStream: call.isStream ?? false,
+    };
+  }
+
+  async #startInOrder<T>(key: string, call: Call, request: HttpRequest, read: Reader<T>, span?: CallSpan): Promise<T> {
+    const startedAt = performance.now();
+    if (!this.#order.tryEnter(key, call)) {
+      const shared = await this.#order.wait(key, call, Math.min(this.timeoutMs, writeTimeoutMaxMs) * queuedShare);
+      if (shared) return read(shared);
+    }
+    try {
+      return await this.#start(call, request, read, startedAt, span);
+    } finally {
+      this.#order.leave(key);
+    }
+  }
+
+  /** @param startedAt The time from which the call's timeout counts. */
+  #start<T>(call: Call, request: HttpRequest, read: Reader<T>, startedAt: number, span?: CallSpan): Promise<T> {
+    return call.isWrite ? this.#write(call, request, read, startedAt, span)
+      : this.#retry(call, request, read, startedAt + this.timeoutMs, span);
+  }
+
   /** Waits until few enough writes are in flight, and sends the call with an idempotency key. */
-  async #write<T>(call: Call, request: HttpRequest, read: Reader<T>, span?: CallSpan): Promise<T> {
+  async #write<T>(call: Call, request: HttpRequest, read: Reader<T>, calledAt: number, span?: CallSpan): Promise<T> {
     const { headers } = request;
-    const timeoutMs = Math.min(this.timeoutMs, writeTimeoutMaxMs);
-    const deadline = performance.now() + timeoutMs;
+    const deadline = calledAt + Math.min(this.timeoutMs, writeTimeoutMaxMs);
+    const timeoutMs = deadline - performance.now();
+    if (timeoutMs <= 0) throw backlogError();
     let lent: IdempotencyKey | undefined;
     try {
       const isAdmitted = this.#writes.tryEnter(request) || jobEnding.test(call.operation ?? "")

@@ -20,6 +20,8 @@ export interface Call {
   body?: Bytes | object;
   /** Whether the call needs an idempotency key to be safe to repeat. */
   isWrite?: boolean;
+  /** For a call that concerns one key although its path names none, the path of that key. */
+  orderedAs?: string;
   /** Whether the call changes nothing, although its method is not GET. */
   isRead?: boolean;
   /** Whether the response is a stream of events. */
@@ -61,7 +63,7 @@ export function targetOf({ path, query }: Call): string {
   return `/v1/${path}${parameters}`;
 }
 
-export function bodyOf({ body }: Call): string | Uint8Array<ArrayBuffer> | undefined {
+export function bodyOf({ body }: Pick<Call, "body">): string | Uint8Array<ArrayBuffer> | undefined {
   if (body === undefined) return undefined;
   return typeof body === "string" || isUint8Array(body) ? copy(body) : stringifyJson(toWire(body));
 }

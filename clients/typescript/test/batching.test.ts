@@ -36,10 +36,11 @@ test("concurrent calls share a request, and each has its own result or error", a
   const kv = relay.connect();
   const revision = await kv.put("text", "é", { ttlMs: 600_000 });
   await kv.put("doomed", "");
+  await kv.put("word", "é");
 
   const outcomes = await Promise.all([
     kv.get("first"), kv.get("text"), kv.get("missing"), kv.put("bytes", Uint8Array.of(0, 10, 255)), kv.delete("doomed"),
-    kv.put("text", "", { ifRevision: revision + 1n }), kv.increment("text"), kv.get("k".repeat(5000)),
+    kv.put("other", "", { ifRevision: revision + 1n }), kv.increment("word"), kv.get("k".repeat(5000)),
     kv.commit({ then: [{ put: { key: "committed", value: "" } }] }), kv.count({ prefix: "text" }),
   ].map(call => call.catch((error: unknown) => error)));
 
@@ -48,7 +49,7 @@ test("concurrent calls share a request, and each has its own result or error", a
     { status: 412, outcomeUnknown: false }, { code: "FAILED_PRECONDITION" }, { code: "INVALID_ARGUMENT" },
     { succeeded: true }, 1,
   ]);
-  expect([relay.batches.map(batch => batch.items.length), relay.singles.length]).toEqual([[8], 4]);
+  expect([relay.batches.map(batch => batch.items.length), relay.singles.length]).toEqual([[8], 5]);
   expect((await kv.get("bytes"))?.value).toStrictEqual(Uint8Array.of(0, 10, 255));
 });
 

@@ -54,7 +54,7 @@ test("nothing is stored or deleted outside a prefix", async () => {
   expect((await app.prefixes("").next()).value).toEqual(new TextEncoder().encode("a/"));
   await using watch = await app.watch({ key: "b" }, { initial: true });
   expect(watch.initial.map(entry => entry.keyText)).toEqual(["b"]);
-  for (const [keys, count] of [[{ end: "b" }, 1], [{ start: "c" }, 1], [{ prefix: "" }, 1]] as const)
+  for (const [keys, count] of [[{ end: "b" }, 1], [{ start: "c" }, 1], [{ all: true }, 1]] as const)
     expect((await app.commit({ then: [{ delete: keys }] })).results[0]?.count).toBe(count);
   expect(await kv.count({ prefix: "view" })).toBe(3);
   expect(() => app.queue("mails")).toThrow("Prefix");
@@ -177,4 +177,18 @@ test("keepTtl falls back to its own TTL if an earlier write in the same transact
     tx.put("ttl/fallback", "2", { keepTtl: true, ttlMs: 600_000 });
   });
   expect((await kv.get("ttl/fallback"))?.ttlMs).toBeGreaterThan(0);
+});
+
+test("the writes of a key that share a request have separate results, also if the request is refused", async () => {
+  const outcomes = (calls: Promise<unknown>[]) => Promise.all(calls.map(call => call.catch((error: unknown) => error)));
+  const stop = new AbortController();
+  const shared = outcomes([
+    kv.put("line", "1"), kv.update("line", { increment: 5, max: 3 }), kv.put("line", "7", { signal: stop.signal }),
+    kv.increment("line"), kv.get("line"),
+  ]);
+  stop.abort("stopped");
+  expect(await shared).toMatchObject([expect.any(BigInt), { reason: "OUT_OF_BOUNDS" }, "stopped", 2n, { text: "2" }]);
+
+  const refused = outcomes([kv.delete("line"), kv.put("line", "9", { ttlMs: 0 }), kv.increment("line")]);
+  expect(await refused).toMatchObject([true, { code: "INVALID_ARGUMENT" }, 1n]);
 });

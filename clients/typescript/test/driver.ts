@@ -60,10 +60,18 @@ function dataCommands(client: () => Client) {
     delete_atomically: async (prefix: string) => void await client().commit({ then: [{ delete: { prefix } }] }),
     delete_in_steps: (prefix: string, options: Options) =>
       client().deleteInSteps({ prefix }, { fence: toFence(options) }),
-    delete_all_in_steps: () => client().deleteInSteps({}),
+    delete_all_in_steps: () => client().deleteInSteps({ all: true }),
+    delete_between: async (start: string, end: string) =>
+      void await client().commit({ then: [{ delete: { start, end } }] }),
     ttl_of: (key: string) => client().get(key).then(entry => entry?.ttlMs && entry.ttlMs / 1000),
     set_ttl: (key: string, ttl?: number) => client().setTtl(key, ms(ttl) ?? null),
     increment: (key: string) => client().increment(key),
+    start_in_order: (key: string, calls: string[], numbers: number[]) => Promise.all(calls.map((call, at) =>
+      call === "put" ? client().put(key, `${numbers[at]}`).then(revision => revision > 0n)
+      : call === "increment" ? client().increment(key, numbers[at])
+      : call === "delete" ? client().delete(key)
+      : call === "set_ttl" ? client().setTtl(key, numbers[at] * 1000)
+      : client().get(key).then(entry => entry?.text))),
     reserve: (key: string, max: number) => client().update(key, { increment: 1, max }).then(entry => entry.text),
     merge: (key: string, mergePatch: object) => client().update(key, { mergePatch }).then(() => client().getJson(key)),
     scan: async (prefix: string, { limit, reverse, page_size: pageSize }: Options) =>
@@ -436,7 +444,10 @@ function newCommands() {
     },
     close: () => client().close(),
     async disconnect() {
-      for (const each of held.values()) await each[Symbol.asyncDispose]();
+      for (const each of held.values())
+        await each[Symbol.asyncDispose]().catch((error: unknown) => {
+          if ((error as KvError).code !== "LEASE_LOST") throw error;
+        });
       await kv?.close();
     },
     logs: () => lines,

@@ -51,9 +51,10 @@ function connect(answers: Answer[][], options: ClientOptions = {}):
   return [new Client(urls, { ...options, fetch, logger: { warn: () => undefined } }), asked, keys];
 }
 
-/** Deletes a key while the clock runs, and returns the result or the error of each call. */
+/** Deletes keys while the clock runs, and returns the result or the error of each call. */
 async function deleteKeys(kv: Client, count = 1): Promise<unknown[]> {
-  const results = Promise.all(Array.from({ length: count }, () => kv.delete("key").catch((error: unknown) => error)));
+  const calls = Array.from({ length: count }, (_, key) => kv.delete(`${key}`));
+  const results = Promise.all(calls.map(call => call.catch((error: unknown) => error)));
   await vi.runAllTimersAsync();
   return results;
 }
@@ -101,10 +102,18 @@ test.for([[20, 256], [100, 500], [300, 1024]])(
 test("an outage does not give each write of a burst its own idempotency key", async () => {
   const down = reusable(503, "down", { "Retry-After": "7" });
   const [kv, , used] = connect([[() => down]]);
-  const writes = Promise.allSettled(Array.from({ length: 3000 }, () => kv.delete("key")));
+  const writes = Promise.allSettled(Array.from({ length: 3000 }, (_, key) => kv.delete(`${key}`)));
   await vi.advanceTimersByTimeAsync(1500);
   expect(used.size).toBeLessThanOrEqual(2048 + 2 * 256);
   await Promise.all([kv.close(), writes]);
+});
+
+test("a call that waits too long for an earlier one on its key is not applied", async () => {
+  const [kv, asked] = connect([[slow(1900)]], { timeoutMs: 2000 });
+  const outcomes = Promise.all([kv.delete("key"), kv.delete("key").catch((error: unknown) => error)]);
+  await vi.runAllTimersAsync();
+  expect(await outcomes).toMatchObject([true, { code: "DEADLINE_EXCEEDED", outcomeUnknown: false }]);
+  expect(asked).toHaveLength(1);
 });
 
 test("stalled writes do not hold up the others", async () => {

@@ -42,7 +42,7 @@ internal sealed class ElectionWorkload : IWorkload
             return leadership.FencingToken;
         });
         if (leadership is null) return;
-        await using (leadership)
+        try
         {
             await LeaderAsync(actor, election);
             if (actor.Random.Next(2) == 0)
@@ -56,6 +56,10 @@ internal sealed class ElectionWorkload : IWorkload
                 await leadership.ProclaimAsync(next);
                 return null;
             });
+        }
+        finally
+        {
+            await leadership.AbandonAsync();
         }
     }
 

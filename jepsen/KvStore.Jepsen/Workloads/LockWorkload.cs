@@ -43,7 +43,7 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
             return held.FencingToken;
         });
         if (held is null) return false;
-        await held.DisposeAsync();
+        await held.AbandonAsync();
         return true;
     }
 
@@ -62,12 +62,16 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
             return held.FencingToken;
         });
         if (held is null) return;
-        await using (held)
+        try
         {
             string? found = null;
             if (!await GetAsync(actor, key, text => found = text)) return;
             if (pauses) await Task.Delay(TimeToLive * (1.1 + actor.Random.NextDouble()));
             await WriteAsync(actor, key, found, held.Fence);
+        }
+        finally
+        {
+            await held.AbandonAsync();
         }
     }
 

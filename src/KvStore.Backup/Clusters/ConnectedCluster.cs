@@ -150,7 +150,7 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public Task<KvLock> TakeOverLockAsync(string name, CancellationToken cancellationToken) =>
         LockTakeover.RunAsync(_client, name, cancellationToken);
 
-    public Task ReleaseLockAsync(KvLock held) => held.DisposeAsync().AsTask();
+    public Task ReleaseLockAsync(KvLock held) => held.AbandonAsync();
 
     public async Task DeleteAsync(string keyspace, KvBytes key, KvFence? fence, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).DeleteAsync(key, new KvWriteOptions { Fence = fence }, cancellationToken)

@@ -64,7 +64,7 @@ internal static class DeleteCommand
             var write = new KvWriteOptions { Fence = fence.Read(parsed) };
             if (parsed.GetValue(key) is { } one)
                 return RunAsync(new Options(context.Keys.Read(one), write), context, token);
-            var range = parsed.GetValue(all) ? new KvRange(default, default)
+            var range = parsed.GetValue(all) ? KvRange.All
                 : parsed.GetValue(prefix) is { Length: > 0 } ? KvRange.Prefix(Bound(prefix))
                 : new KvRange(Bound(start), Bound(end));
             var mode = parsed.GetValue(inSteps) ? Mode.InSteps : Mode.AtomicIfPossible;

@@ -72,16 +72,24 @@ internal static class ElectCommand
         using var limit = new WaitLimit(options.Lock.Wait, what, Ambient.Time);
         await using var client =
             await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken);
-        await using var leadership =
+        var leadership =
             await limit.RunAsync(
                 token => client.Elections.CampaignAsync(options.Name, ByteText.Bytes(options.Value), options.Lock,
                     token), cancellationToken);
-        context.Console.ReportsProgress = true;
-        if (options.Command.Count > 0)
-            return await LockHolderActions.RunAsync(options.Command, what, leadership.Fence,
-                LeaseValidity.Of(leadership, options.Lock.TimeToLive), context.Console, cancellationToken);
-        context.Print(CommandOutput.One(("election", leadership.Name), ("token", leadership.FencingToken)));
-        return await LockHolderActions.HoldAsync(what, leadership.Lost, context.Console, cancellationToken);
+        try
+        {
+            context.Console.ReportsProgress = true;
+            if (options.Command.Count > 0)
+                return await LockHolderActions.RunAsync(options.Command, what, leadership.Fence,
+                    LeaseValidity.Of(leadership, options.Lock.TimeToLive), context.Console, cancellationToken);
+            context.Print(CommandOutput.One(("election", leadership.Name), ("token", leadership.FencingToken)));
+            return await LockHolderActions.HoldAsync(what, leadership.Lost, context.Console, cancellationToken);
+        }
+        finally
+        {
+            // The exit code reports a loss.
+            await leadership.AbandonAsync();
+        }
     }
 
     internal static async Task<ExitCode> LeaderAsync(string name, CommandContext context,

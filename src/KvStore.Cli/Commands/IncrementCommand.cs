@@ -23,11 +23,15 @@ internal static class IncrementCommand
         command.Add(key);
         command.Add(delta);
         var fence = FenceOption.On(command);
-        var ttl = TtlOptions.On(command);
+        var ttl = TtlOptions.On(command, without: "Without it, the key keeps its TTL or lease");
+        var clearTtl = new Option<bool>("--clear-ttl") { Description = "Remove the key's TTL and lease" };
+        command.Add(clearTtl);
         return builder.Runs(command, (parsed, context, token) =>
-            RunAsync(
-                new Options(context.Keys.Read(parsed.GetValue(key)!), parsed.GetValue(delta),
-                    ttl.AddTo(new KvWriteOptions { Fence = fence.Read(parsed) }, parsed)), context, token));
+        {
+            var write = new KvWriteOptions { Fence = fence.Read(parsed), ClearTimeToLive = parsed.GetValue(clearTtl) };
+            var counter = context.Keys.Read(parsed.GetValue(key)!);
+            return RunAsync(new Options(counter, parsed.GetValue(delta), ttl.AddTo(write, parsed)), context, token);
+        });
     }
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,

@@ -51,16 +51,23 @@ internal static class LockCommand
         using var limit = new WaitLimit(options.Lock.Wait, what, Ambient.Time);
         await using var client =
             await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken);
-        await using var held =
+        var held =
             await limit.RunAsync(token => client.Locks.AcquireAsync(options.Name, options.Lock, token),
                 cancellationToken);
-        context.Console.ReportsProgress = true;
-        if (options.Command.Count > 0)
-            return await LockHolderActions.RunAsync(options.Command, what, held.Fence,
-                LeaseValidity.Of(held, options.Lock.TimeToLive),
-                context.Console, cancellationToken);
-        context.Print(CommandOutput.One(("lock", held.Name), ("token", held.FencingToken)));
-        return await LockHolderActions.HoldAsync(what, held.Lost, context.Console, cancellationToken);
+        try
+        {
+            context.Console.ReportsProgress = true;
+            if (options.Command.Count > 0)
+                return await LockHolderActions.RunAsync(options.Command, what, held.Fence,
+                    LeaseValidity.Of(held, options.Lock.TimeToLive), context.Console, cancellationToken);
+            context.Print(CommandOutput.One(("lock", held.Name), ("token", held.FencingToken)));
+            return await LockHolderActions.HoldAsync(what, held.Lost, context.Console, cancellationToken);
+        }
+        finally
+        {
+            // The exit code reports a loss.
+            await held.AbandonAsync();
+        }
     }
 
     internal static async Task<ExitCode> DescribeAsync(string name, CommandContext context,

@@ -72,11 +72,16 @@ public sealed class KvLeadership : IAsyncDisposable
     /// </summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. The leadership ends when its
     /// lease expires.</exception>
+    /// <exception cref="KvLeaseLostException">The leadership was <see cref="Lost"/> before this call.</exception>
     public Task ResignAsync(CancellationToken cancellationToken = default) => _held.ReleaseAsync(cancellationToken);
 
     /// <summary>
     /// Gives up the leadership like <see cref="ResignAsync"/>, but does not throw if the cluster is unreachable. In
     /// that case the leadership ends when its lease expires.
     /// </summary>
+    /// <exception cref="KvLeaseLostException">The leadership was <see cref="Lost"/> before this call.</exception>
     public ValueTask DisposeAsync() => _held.DisposeAsync();
+
+    /// <summary>Gives up the leadership like <see cref="DisposeAsync"/>, but does not report its loss.</summary>
+    public Task AbandonAsync() => _held.AbandonAsync();
 }

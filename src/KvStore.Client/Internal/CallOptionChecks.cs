@@ -34,7 +34,20 @@ internal static class CallOptionChecks
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Version)} is {options.Version}; the limit is {long.MaxValue}.");
         if (options is { Lease.IsNone: false }) RefuseTtl(options, "A key cannot have both a lease and a TTL.");
+        CheckClearing(options);
     }
+
+    public static void CheckClearing(KvWriteOptions? options)
+    {
+        if (options is { ClearTimeToLive: true }) RefuseTtl(options, "A write cannot clear a TTL and set or keep it.");
+    }
+
+    /// <summary>Refuses an interval that contains all keys, unless it is <see cref="KvRange.All"/>.</summary>
+    public static KvRange CheckDeletion(KvRange range) => range is { Start.Length: 0, End.Length: 0, IsAll: false }
+        ? throw new KvInvalidArgumentException(
+            "The prefix or both bounds of a deletion are empty, as if a variable were not set. To delete all keys, "
+            + "pass KvRange.All (see the upgrade steps of 0.10.0).")
+        : range;
 
     public static void RefuseTtl(KvWriteOptions? options, string message)
     {

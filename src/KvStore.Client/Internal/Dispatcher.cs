@@ -39,6 +39,7 @@ internal sealed class Dispatcher
     private readonly Backoff _backoff;
     private readonly SessionDirectory _sessions = new();
     private readonly RetryQueue _retries = new();
+    private readonly KeyOrder _order;
     private readonly SessionOpener _opener;
     private readonly DeadlineTimer _deadlineTimer;
     private readonly long _leaderPollTicks;
@@ -61,6 +62,7 @@ internal sealed class Dispatcher
         _leaderPollTicks = backoff.ToTicks(LeaderPollInterval);
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
+        _order = new KeyOrder(Resume);
         _opener = new SessionOpener(this, _sessions);
         _deadlineTimer = new DeadlineTimer(_time, Sweep);
         if (shared is not null) return;
@@ -134,8 +136,28 @@ internal sealed class Dispatcher
     /// <summary>Starts a new operation and takes ownership of it.</summary>
     public void Submit(Operation operation)
     {
-        Dispatch(operation);
+        // The client of a single HTTP request awaits each of its calls.
+        if (!operation.IsOrdered || Connections.Only is not null || _order.TryEnter(operation)) Dispatch(operation);
         _deadlineTimer.EnsureRunning();
+    }
+
+    /// <summary>
+    /// Fills a list with the operations that follow a write in its batch (see <see cref="KeyOrder"/>), and prepares
+    /// them for the same attempt. The caller takes ownership of them.
+    /// </summary>
+    public void TakeRiders(Operation first, RiderLimits limits, string address, List<Operation> riders)
+    {
+        if (first is not { IsWrite: true, Order: not null }) return;
+        _order.TakeRiders(first, limits, riders);
+        foreach (var rider in riders)
+        {
+            if (!rider.IsWrite) LoggedRead.Begin(rider);
+            rider.Route = first.Route;
+            rider.Node = first.Node;
+            rider.Relay = first.Relay;
+            rider.Session = first.Session;
+            rider.Telemetry?.Attempt(address);
+        }
     }
 
     public void Answered(Operation operation, ReadOnlySpan<byte> answer)
@@ -210,6 +232,13 @@ internal sealed class Dispatcher
             return;
         }
         operation.Telemetry?.Failed(failure);
+        // Only a retry of the same transaction can return what an earlier attempt has read before the later writes.
+        if (operation.IsLoggedRead && !_disposed && !(operation.MayBeApplied && failure.IsTransient))
+        {
+            LoggedRead.Undo(operation);
+            Retry(operation, Pause(operation.Attempts));
+            return;
+        }
         // The session has stored the refusal, and would repeat it even after the cluster has opened.
         if (failure.Reason == KvErrorReason.Standby && !operation.MayBeApplied) operation.DropSession();
         switch (failure.Code)
@@ -274,12 +303,14 @@ internal sealed class Dispatcher
         var left = new List<Operation>();
         _sessions.TakeExpired(long.MaxValue, left);
         _retries.TakeExpired(long.MaxValue, left);
+        _order.TakeExpired(long.MaxValue, left);
         foreach (var operation in left) Fail(operation, Disposed);
         Completions.DrainElsewhere();
     }
 
     public void Dispatch(Operation operation)
     {
+        if (operation.Place == LinePlace.Taken && !_disposed && !_order.TryRetry(operation)) return;
         if (!SizeLimits.AreOrdinary(operation) && operation.Sequence == 0 && !_disposed && !Fits(operation)) return;
         if (operation.Sequence != 0 || !operation.IsWrite || _disposed)
         {
@@ -291,11 +322,15 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
-        if (operation.UsesTtl && !Topology.Supports(ClusterFeature.KeyTtl))
+        if ((operation.Feature ?? (operation.UsesTtl ? ClusterFeature.KeyTtl : null)) is { } feature
+            && !Topology.Supports(feature))
         {
-            AwaitTtlSupport(operation);
+            AwaitSupport(operation, feature);
             return;
         }
+        // An increment keeps the TTL unasked, but no key has one below that cluster version.
+        if (operation is { KeepsTtl: true, UsesTtl: false })
+            operation.KeepsTtl = Topology.Supports(ClusterFeature.KeyTtl);
         switch (_writeIds == WriteIdSource.Sessions
             ? _sessions.Assign(operation, route.Group.GroupId) : SessionLookup.Assigned)
         {
@@ -318,13 +353,20 @@ internal sealed class Dispatcher
     }
 
     /// <summary>
-    /// Delays or fails a write with a TTL while the cluster version is too low. The write must not be sent, because a
-    /// node of an earlier release could store it without its TTL.
+    /// Delays or fails a write while the cluster version is too low. The write must not be sent, because a node of an
+    /// earlier release could ignore a part of it, such as its TTL.
     /// </summary>
-    private void AwaitTtlSupport(Operation operation)
+    private void AwaitSupport(Operation operation, ClusterFeature feature)
     {
         if (!Topology.MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
-        else Fail(operation, Failure.VersionTooLow(ClusterFeature.KeyTtl, Topology.ClusterVersion));
+        else Fail(operation, Failure.VersionTooLow(feature, Topology.ClusterVersion));
+    }
+
+    private void Resume(Operation operation, bool mayDispatch)
+    {
+        if (mayDispatch || _disposed) Dispatch(operation);
+        else _retries.Add(operation, dueAt: long.MinValue);
+        _deadlineTimer.EnsureRunning();
     }
 
     private void Send(Operation operation, RangeRoute? route)
@@ -454,6 +496,7 @@ internal sealed class Dispatcher
             operation.Release();
             return;
         }
+        if (operation.IsLoggedRead) LoggedRead.Undo(operation);
         operation.Error = toException(operation, cause);
         Completions.Add(operation);
     }
@@ -467,7 +510,8 @@ internal sealed class Dispatcher
     {
         using var deferred = CompletionQueue.Defer();
         var now = Now;
-        var pending = false;
+        // This comes first, while the operations that hold up their lines still have their errors.
+        var pending = _order.TakeExpired(now, _swept);
         foreach (var connection in Connections.Made) pending |= connection.Sweep(now);
         pending |= _sessions.TakeExpired(now, _swept);
         pending |= _retries.TakeExpired(now, _swept);

@@ -65,28 +65,44 @@ public sealed class KvLock : IAsyncDisposable
     /// <summary>Releases the lock, so that the next waiter acquires it. Further calls do nothing.</summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. The lock is released when its
     /// lease expires.</exception>
+    /// <exception cref="KvLeaseLostException">The lock was <see cref="Lost"/> before this call.</exception>
     public async Task ReleaseAsync(CancellationToken cancellationToken = default)
     {
         if (Interlocked.Exchange(ref _released, 1) != 0) return;
+        var wasLost = _hold.IsLost;
         try
         {
             await _hold.ReleaseAsync(Fence, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvException e) when (wasLost)
+        {
+            throw Loss(e);
         }
         finally
         {
             await GiveUpLeaseAsync().ConfigureAwait(false);
         }
+        if (wasLost) throw Loss();
     }
 
     /// <summary>
     /// Releases the lock like <see cref="ReleaseAsync"/>, but does not throw if the cluster is unreachable. In that
     /// case the lock is released when its lease expires.
     /// </summary>
+    /// <exception cref="KvLeaseLostException">The lock was <see cref="Lost"/> before this call.</exception>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _released, 1) != 0) return;
+        var wasLost = _hold.IsLost;
         await GiveUpLeaseAsync().ConfigureAwait(false);
+        if (wasLost) throw Loss();
     }
+
+    /// <summary>
+    /// Releases the lock like <see cref="DisposeAsync"/>, but does not report its loss. Call it if you have handled the
+    /// loss, or so that the disposal cannot replace another exception.
+    /// </summary>
+    public Task AbandonAsync() => Interlocked.Exchange(ref _released, 1) == 0 ? GiveUpLeaseAsync() : Task.CompletedTask;
 
     /// <summary>
     /// Releases a disposed or discarded lock before a retry, and throws if that fails. The cluster may still have the
@@ -100,9 +116,13 @@ public sealed class KvLock : IAsyncDisposable
     /// </summary>
     internal async Task DiscardAsync()
     {
-        await DisposeAsync().ConfigureAwait(false);
+        await AbandonAsync().ConfigureAwait(false);
         await _hold.RevokeIfLostAsync(Fence).ConfigureAwait(false);
     }
+
+    private KvLeaseLostException Loss(Exception? inner = null) => new(
+        $"lock '{Name}' was lost before its release, so another holder may have run at the same time. Check the work "
+        + "that it protected, and pass its fence with every write (see the upgrade steps of 0.10.0).", inner: inner);
 
     /// <summary>Revokes the lease, which also releases the lock.</summary>
     private async Task GiveUpLeaseAsync()

@@ -147,7 +147,6 @@ public sealed class KvEventStream
         while (true)
         {
             var held = await _client.Locks.AcquireAsync(key, null, cancellationToken).ConfigureAwait(false);
-            await using var release = held.ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, held.Lost);
             using var arrivals = new NewKeyNotifier(_client, _eventPrefix, environment.Time, stop.Token);
             try
@@ -169,6 +168,10 @@ public sealed class KvEventStream
                 && held.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested))
             {
                 Internal.Log.RecipeRetry(environment.Log, held.Name, e.Message);
+            }
+            finally
+            {
+                await held.AbandonAsync().ConfigureAwait(false);
             }
         }
     }

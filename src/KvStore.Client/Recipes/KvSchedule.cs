@@ -20,8 +20,8 @@ public sealed record KvSchedule
     public string? TimeZone { get; init; }
 
     /// <summary>
-    /// The rule for a cron expression that restricts both the day of the month and the day of the week. The default is
-    /// null, which means <see cref="KvDayMatch.Both"/> and logs a warning, because crontab has the other rule.
+    /// The rule for a cron expression that restricts both the day of the month and the day of the week. Dialects
+    /// differ, so such an expression is refused without this option, unless the job is already stored with it.
     /// </summary>
     public KvDayMatch? DayMatch { get; init; }
 
@@ -49,7 +49,7 @@ public sealed record KvSchedule
 
     /// <summary>Runs the job at the times of a cron expression.</summary>
     /// <param name="expression">Five fields, or six with seconds first, or a macro such as <c>@daily</c>. The limit
-    /// is 2,000 characters.</param>
+    /// is 2,000 characters. The scheduler refuses a new expression that AWS or Quartz would read differently.</param>
     /// <param name="timeZone">The zone whose id becomes <see cref="TimeZone"/>, or null for UTC. Its own rules are not
     /// used.</param>
     /// <exception cref="KvInvalidArgumentException">The expression is invalid.</exception>
@@ -60,13 +60,19 @@ public sealed record KvSchedule
         return new(once: null, expression) { TimeZone = timeZone?.Id };
     }
 
-    /// <summary>Returns a warning if the job may run at other times than its author expects, or else null.</summary>
+    /// <summary>Explains how the expression's meaning differs between dialects, or returns null.</summary>
+    /// <param name="job">The job's name.</param>
+    /// <param name="option">The name of <see cref="DayMatch"/> in the caller's API.</param>
+    internal string? FindAmbiguity(string job, string option) =>
+        FindAwsFields(job) ?? FindQuartzWeekdays(job) ?? FindMissingDayMatch(job, option);
+
+    /// <summary>Returns a warning if a stored job may run at other times than its author expects, or null.</summary>
     /// <param name="job">The job's name.</param>
     /// <param name="option">The name of <see cref="DayMatch"/> in the caller's API.</param>
     /// <param name="now">The time after which the warning lists occurrences.</param>
     internal string? FindWarning(string job, string option, DateTimeOffset now) =>
-        (FindAwsWarning(job) ?? FindDayWarning(job, option)) is { } warning
-            ? $"{warning} Its next runs are at {DescribeRunsAfter(now)}." : null;
+        FindAmbiguity(job, option) is { } ambiguity
+            ? $"{ambiguity} Its next runs are at {DescribeRunsAfter(now)}." : null;
 
     /// <summary>Returns the next few occurrences of the schedule, with which its author can check it.</summary>
     private IEnumerable<DateTimeOffset> RunsAfter(DateTimeOffset time)
@@ -77,16 +83,20 @@ public sealed record KvSchedule
     private string DescribeRunsAfter(DateTimeOffset time) => string.Join(", ", RunsAfter(time)
         .Select(run => run.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture)).DefaultIfEmpty("no time"));
 
-    private string? FindAwsWarning(string job) => _cron is null || CronPattern.FindAwsFields(_cron) is not { } five
+    private string? FindAwsFields(string job) => _cron is null || CronPattern.FindAwsFields(_cron) is not { } five
         ? null
         : $"Job '{job}' has the expression '{_cron}', whose six fields begin with the seconds, whereas those of AWS "
             + $"begin with the minutes. For AWS's meaning, omit the year, as in '{five}', and number the days of the "
-            + "week from 0 for Sunday.";
+            + "week from 0 for Sunday. For seconds, replace '?' with '*'.";
 
-    private string? FindDayWarning(string job, string option) =>
+    private string? FindQuartzWeekdays(string job) => _cron is null || !CronPattern.HasQuartzWeekdays(_cron) ? null
+        : $"Job '{job}' has the expression '{_cron}', in which day 1 of the week is Monday, whereas it is Sunday in "
+            + "Quartz. Name the days, as in 'MON', or replace '?' with '*' to count from Monday.";
+
+    private string? FindMissingDayMatch(string job, string option) =>
         DayMatch is not null || _cron is null || !CronPattern.RestrictsBothDays(_cron) ? null
-            : $"Job '{job}' runs only on days that match both day fields of '{_cron}', whereas crontab and Kubernetes "
-                + $"accept either. Set {option} to \"either\" for their rule, or to \"both\" to keep this one.";
+            : $"Job '{job}' restricts both day fields in '{_cron}'. Set {option} to \"either\" if one of them must "
+                + "match, as in crontab and Kubernetes, or to \"both\" if both must match.";
 
     internal void Validate(KvBytes payload)
     {

@@ -63,17 +63,21 @@ public sealed class KvScheduler
     /// <param name="payload">Data for the worker, at most 64 KiB.</param>
     /// <param name="cancellationToken">Cancels the call. The job may still be scheduled.</param>
     /// <returns>The time of the job's current occurrence.</returns>
-    /// <exception cref="KvInvalidArgumentException">An argument is invalid, or the schedule never occurs.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is invalid, the schedule never occurs, or the job gets
+    /// a new cron expression whose meaning differs between dialects.</exception>
     /// <exception cref="KvPreconditionFailedException"><see cref="KvDayMatch.Either"/> needs a higher cluster
     /// version.</exception>
     public Task<DateTimeOffset> ScheduleAsync(string job, KvSchedule schedule, KvBytes payload = default,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        DefineJobAsync(job, schedule, payload, nameof(KvSchedule.DayMatch), cancellationToken);
+
+    /// <summary>Schedules a job for a caller whose API has its own name for the option of the day fields.</summary>
+    internal Task<DateTimeOffset> DefineJobAsync(string job, KvSchedule schedule, KvBytes payload, string dayOption,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(schedule);
         RecipeNames.Part(job, "job name");
         schedule.Validate(payload);
-        if (schedule.FindWarning(job, nameof(KvSchedule.DayMatch), _clock.GetUtcNow()) is { } warning)
-            Log.AmbiguousSchedule(new RecipeEnvironment(_client).Log, warning);
         return DefineAsync();
 
         async Task<DateTimeOffset> DefineAsync()
@@ -81,12 +85,20 @@ public sealed class KvScheduler
             if (schedule.MatchesEitherDay && _client is KvClient own)
                 await own.RequireAsync(ClusterFeature.EitherDay, own.Options.Timeout, cancellationToken)
                     .ConfigureAwait(false);
-            return (await _table.ChangeAsync(_client, job, Define, cancellationToken).ConfigureAwait(false)).After!.Due;
+            var (_, defined) = await _table.ChangeAsync(_client, job, Define, cancellationToken).ConfigureAwait(false);
+            if (schedule.FindWarning(job, dayOption, _clock.GetUtcNow()) is { } warning)
+                Log.AmbiguousSchedule(new RecipeEnvironment(_client).Log, warning);
+            return defined!.Due;
         }
 
-        ScheduledJob Define(ScheduledJob? existing, JobWrites _) =>
-            ScheduledJob.Define(existing, schedule, payload.ToArray(), _clock.GetUtcNow())
+        ScheduledJob Define(ScheduledJob? existing, JobWrites _)
+        {
+            // A service defines its jobs at every start, which must keep working for a job that is already stored.
+            if (existing?.Times.Cron != schedule.Times.Cron && schedule.FindAmbiguity(job, dayOption) is { } ambiguity)
+                throw new KvInvalidArgumentException($"{ambiguity} See the upgrade steps of 0.10.0.");
+            return ScheduledJob.Define(existing, schedule, payload.ToArray(), _clock.GetUtcNow())
                 ?? throw new KvInvalidArgumentException($"The cron expression '{schedule.Times.Cron}' never occurs.");
+        }
     }
 
     /// <summary>Deletes a job and its recorded failure. A running attempt can no longer complete.</summary>

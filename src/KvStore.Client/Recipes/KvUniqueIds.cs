@@ -227,7 +227,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     {
         if (_held is not { } lost) return;
 
-        await lost.DisposeAsync().ConfigureAwait(false);
+        await lost.AbandonAsync().ConfigureAwait(false);
         try
         {
             await lost.ReleaseLostAsync(cancellationToken).ConfigureAwait(false);

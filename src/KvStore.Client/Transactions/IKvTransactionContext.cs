@@ -29,6 +29,8 @@ public interface IKvTransactionContext : IKvReader
     void Delete(KvBytes key);
 
     /// <summary>Deletes the keys in an interval at the commit, except for those that the body puts later.</summary>
+    /// <exception cref="KvInvalidArgumentException">Both bounds are empty, and the interval is not
+    /// <see cref="KvRange.All"/>.</exception>
     void Delete(KvRange range);
 
     /// <summary>
@@ -37,7 +39,7 @@ public interface IKvTransactionContext : IKvReader
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="delta">The amount to add, which may be negative.</param>
-    /// <param name="options">The options, as for <see cref="Put"/>.</param>
+    /// <param name="options">The options, as for <see cref="Put"/>. By default, the key keeps its TTL or lease.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="KvPreconditionFailedException">The value is not a signed 64-bit integer, or the sum would

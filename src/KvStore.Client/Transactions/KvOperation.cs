@@ -88,7 +88,13 @@ public sealed class KvOperation
     });
 
     /// <summary>Deletes the keys in an interval. The result is a <see cref="KvDeleteResult"/>.</summary>
+    /// <exception cref="KvInvalidArgumentException">Both bounds are empty, and the interval is not
+    /// <see cref="KvRange.All"/>.</exception>
     public static KvOperation Delete(KvRange range, KvPrevious previous = KvPrevious.Left) =>
+        DeleteInterval(CallOptionChecks.CheckDeletion(range), previous);
+
+    /// <summary>Deletes an interval that the SDK has computed from intervals that it has checked.</summary>
+    internal static KvOperation DeleteInterval(KvRange range, KvPrevious previous = KvPrevious.Left) =>
         new(new V1.TransactionOperation
     {
         Delete = new V1.TransactionDelete
@@ -166,7 +172,10 @@ public sealed class KvOperation
 
     /// <summary>Creates an update with the lease and the TTL of the options.</summary>
     internal static KvOperation UpdateWith(KvBytes key, KvUpdate update, KvWriteOptions? options) =>
-        Update(key, update, options?.Lease ?? default).WithTtl(options?.TimeToLive, options?.KeepTimeToLive ?? false);
+        options is { ClearTimeToLive: true }
+            ? throw new KvInvalidArgumentException("An atomic update cannot clear a TTL. Use SetTimeToLiveAsync.")
+            : Update(key, update, options?.Lease ?? default)
+                .WithTtl(options?.TimeToLive, options?.KeepTimeToLive ?? false);
 
     internal static KvOperation Of(V1.TransactionPut put) => new(new V1.TransactionOperation { Put = put });
 

@@ -129,28 +129,50 @@ public sealed class KvTransaction
         var request = keyspace.Prefix.Add(_request);
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
-        if (UpdateFallback.IsNeeded(keyspace.Client, request))
+        var isOnOneKey = SingleKey.IsAllOf(request, key);
+        var mayNeedFallback = UpdateFallback.IsNeeded(keyspace.Client, request);
+        // The first call of a client must take its place in the order of its key before the cluster map arrives.
+        if (mayNeedFallback && !(isOnOneKey && keyspace.Client.Dispatcher.Topology.ClusterVersion == 0))
             return keyspace.Prefix.Strip(
                 UpdateFallback.CommitAsync(keyspace, request.Clone(), options, cancellationToken));
         var bytes = request.ToByteArray();
         if (bytes.Length > SizeLimits.Ordinary.RequestBytesMax
             && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
             throw new KvInvalidArgumentException(refusal);
-        var usesTtl = UsesTtl(_request);
-        return SelfConflicts.Report(keyspace, request, !_request.AcrossRanges && !UsesUnchangedSince(_request)
-            ? keyspace.CommitAsync(key, bytes, usesTtl, options, cancellationToken)
-            : SendIfSupportedAsync(keyspace, (key, bytes, usesTtl), options, cancellationToken));
+        var commit = new SerializedTransaction(key, bytes, UsesTtl(_request))
+        {
+            IsOnOneKey = isOnOneKey, MayReturnValue = isOnOneKey && SingleKey.MayReturnValue(request),
+        };
+        return SelfConflicts.Report(keyspace, request,
+            mayNeedFallback ? SendOrEmulateAsync(keyspace, commit, options, cancellationToken)
+            : !_request.AcrossRanges && !UsesUnchangedSince(_request)
+                ? keyspace.CommitAsync(commit, options, cancellationToken)
+                : SendIfSupportedAsync(keyspace, commit, options, cancellationToken));
+    }
+
+    private static async ValueTask<KvTransactionResult> SendOrEmulateAsync(KvKeyspace keyspace,
+        SerializedTransaction commit, KvWriteOptions? options, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await keyspace.CommitAsync(commit with { Feature = ClusterFeature.AtomicUpdates }, options,
+                cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvException e) when (e is { Reason: KvErrorReason.ClusterVersionTooLow, OutcomeUnknown: false })
+        {
+            var request = V1.TransactionRequest.Parser.ParseFrom(commit.Bytes);
+            return await keyspace.Prefix
+                .Strip(UpdateFallback.CommitAsync(keyspace, request, options, cancellationToken)).ConfigureAwait(false);
+        }
     }
 
     private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(KvKeyspace keyspace,
-        (ByteString Key, byte[] Bytes, bool UsesTtl) request, KvWriteOptions? options,
-        CancellationToken cancellationToken)
+        SerializedTransaction commit, KvWriteOptions? options, CancellationToken cancellationToken)
     {
         await keyspace.Client
             .RequireAsync(ClusterFeature.CrossRange, keyspace.Client.TimeoutOf(options?.Timeout), cancellationToken)
             .ConfigureAwait(false);
-        return await keyspace.CommitAsync(request.Key, request.Bytes, request.UsesTtl, options, cancellationToken)
-            .ConfigureAwait(false);
+        return await keyspace.CommitAsync(commit, options, cancellationToken).ConfigureAwait(false);
     }
 
     private static bool UsesUnchangedSince(V1.TransactionRequest transaction)

@@ -52,6 +52,8 @@ internal static class NativeMethodTable
                 { Bulk = BulkLoad.IfMarked, EffectOfId = Id<V1.LoadRequest>(r => r.WriteId) },
             new(s => s.Kv.Transaction, Writes, OnKeys, Short, KeyResults, Routed)
                 { InFrames = true, EffectOfId = Id<V1.TransactionRequest>(r => r.WriteId) },
+            new(s => s.Kv.WriteInOrder, Writes, OnKeys, Short, KeyResults, Routed)
+                { EffectOfId = Id<V1.WriteInOrderRequest>(OrderedWrites.FirstIdOf) },
             new(s => s.Kv.Snapshot, Reads, OnRevisions, Short, KeyData, Receiver),
             new(s => s.Kv.HoldSnapshot, Idempotent, OnRevisions, Short, KeyData, Receiver),
             new(s => s.Kv.ReserveKeys, Writes, OnKeys, Short, KeyData, Receiver),

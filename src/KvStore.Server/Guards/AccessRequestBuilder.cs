@@ -69,6 +69,7 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
             case CompareAndSwapRequest r:
                 Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
                 break;
+            case WriteInOrderRequest r: WriteEach(r.Keyspace, r.Batch ?? new()); break;
             case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
             case SnapshotRequest r: KeyAccessBuilder.Snapshot(access, r); break;
             case HoldSnapshotRequest r: KeyAccessBuilder.Snapshot(access, r.Snapshot ?? new()); break;
@@ -117,6 +118,22 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
             Session(id);
             if (fence is not null) KeyAccessBuilder.Lock(access, KeyPermissions.Write, fence.Lock);
             return In(keyspace, route);
+        }
+
+        void WriteEach(string keyspace, Batch batch)
+        {
+            KeyAccessBuilder.Session(access, new SessionId(new GroupId(batch.SessionGroup), batch.SessionIndex));
+            access.Keyspace = ranges.KeyspaceOf(keyspace, batch.Route);
+            foreach (var each in batch.Operations)
+            {
+                var keys = Write(keyspace, batch.Route, id: null, each.Fence);
+                if (each.Put is { } put) keys.Put(put.Key.Memory);
+                else if (each.Delete is { } delete) keys.Delete(delete.Key.Memory);
+                else if (each.CompareAndSwap is { } swap) keys.CompareAndSwap(swap.Key.Memory);
+                else if (each.Increment is { } increment) keys.Increment(increment.Key.Memory);
+                else if (each.Transaction is { } transaction) keys.Transaction(transaction);
+                else access.Scope = Scope.Denied;
+            }
         }
 
         void Index(string operation, KeyPermissions rights, IndexName? index) =>

@@ -115,7 +115,7 @@ internal sealed record Problem(NodeError Error)
         _ => StatusCodes.Status500InternalServerError,
     };
 
-    private void WriteMembers(Utf8JsonWriter json, string method)
+    public void WriteMembers(Utf8JsonWriter json, string method)
     {
         json.WriteString("title", ReasonPhrases.GetReasonPhrase(Status));
         json.WriteNumber("status", Status);

@@ -84,6 +84,12 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     public Task<IncrementResponse> Increment(IncrementRequest request, RequestContext context)
     {
         limits.CheckKey(request.Key, request.Keyspace, request.Route);
+        if (request.ClearTtl && (request.KeepTtl || request.TtlMs != 0))
+            throw Invalid("clear_ttl: cannot be combined with ttl_ms or keep_ttl");
+        // An SDK, which always sends a route, has applied its own default. The request itself is changed, because it
+        // may be forwarded to a node of an earlier release.
+        request.KeepTtl |= request is { Route: null, TtlMs: 0, ClearTtl: false }
+            && ClusterFeature.KeyTtl.IsEnabledAt(ranges.Map.ClusterVersion);
         return Write(context, request,
             new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
@@ -104,6 +110,10 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public Task<TransactionResponse> Transaction(TransactionRequest request, RequestContext context)
     {
+        // An SDK, which always sends a route, decides by itself whether its caller has asked for all keys.
+        if (request.Route is null && DeletesWithoutBounds(request))
+            throw Invalid("delete: both bounds are empty, as if a variable were not set. To delete all keys, start at "
+                + "a zero byte (see the upgrade steps of 0.10.0)");
         var command = request.Clone();
         (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
         return Write(context, request,
@@ -111,6 +121,33 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             request.Fence),
             new Operation { Transaction = command },
             CommandResponses.Transaction);
+    }
+
+    public Task<WriteInOrderResponse> WriteInOrder(WriteInOrderRequest request, RequestContext context)
+    {
+        var batch = request.Batch ?? new();
+        limits.CheckKey(request.Key, request.Keyspace, batch.Route);
+        if (batch.Operations.DistinctBy(each => each.OperationCase).Count() != 1)
+            throw Invalid("batch.operations: expected one or more writes of the same kind");
+
+        return Serve(context, request, Consistency.Linearizable, batch.Route, FindRange, range =>
+        {
+            var now = time.Now;
+            var writes = new OrderedWrites(_completions, range, batch)
+            {
+                Kind = (OperationKind)batch.Operations[0].OperationCase, Begin = now, Origin = CallOrigins.Of(context),
+                Commands = CommandsOf(range, batch), Deadline = now + CallTimeLimit.Left(context),
+            };
+            context.ExplainDeadline(Errors.MayBeProposed);
+            _proposals.Add(writes);
+            return writes.Response;
+        });
+
+        RangeDescriptor FindRange()
+        {
+            ranges.Map.Require(ClusterFeature.OrderedWrites);
+            return ranges.Resolve(request.Keyspace, request.Key.Span, batch.Route);
+        }
     }
 
     public Task<ReserveKeysResponse> ReserveKeys(ReserveKeysRequest request, RequestContext context) =>
@@ -226,6 +263,30 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             ? operation.Transaction is null ? validated : CrossRangeMarker.Mark(validated, range)
             : throw new NodeException(NodeError.Of(refusal with { Operation = null }));
     }
+
+    private ValidatedCommands CommandsOf(RangeDescriptor range, Batch writes)
+    {
+        if ((writes.SessionGroup & NamedSessions.Marker) != 0) _sessionLimits.RefreshIfDue(range.Group);
+        var routed = new Batch
+        {
+            Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch }, SessionGroup = writes.SessionGroup,
+            SessionIndex = writes.SessionIndex, LowestAwaited = writes.LowestAwaited,
+            Operations = { writes.Operations },
+        };
+        if (limits.Check(CrossRangeMarker.Mark(routed.ToByteArray(), range), range, out var validated) is { } refusal)
+            throw new NodeException(NodeError.Of(refusal));
+        return validated.AcrossRanges
+            ? throw Invalid("batch.operations: a transaction across ranges needs a call of its own") : validated;
+    }
+
+    private static bool DeletesWithoutBounds(TransactionRequest transaction) =>
+        transaction.Success.Any(DeletesWithoutBounds) || transaction.Failure.Any(DeletesWithoutBounds);
+
+    private static bool DeletesWithoutBounds(TransactionOperation operation) =>
+        operation.Delete is { Key.IsEmpty: true, HasEnd: true, End.IsEmpty: true }
+        || (operation.Transaction is { } nested && DeletesWithoutBounds(nested));
+
+    private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 
     private async Task<GetResponse> ReadAsync(RangeDescriptor range, GetRequest request, RequestContext context)
     {

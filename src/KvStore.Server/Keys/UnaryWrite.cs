@@ -7,26 +7,27 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>A batch of one command that one caller awaits.</summary>
+/// <summary>A batch that one caller awaits. Except for <see cref="OrderedWrites"/>, it has one command.</summary>
 internal abstract class UnaryWrite(WriteCompletions completions, RangeDescriptor? range = null) : WriteBatch
 {
     /// <summary>
     /// Set to 1 when the outcome is known. The node reports it exactly once (<see cref="WriteBatch"/>).
     /// </summary>
     private int _decided;
+    private CommandResult _result;
 
     /// <summary>The batcher that counts this write as in flight, if any.</summary>
     public WriteProposals? ProposedBy { private get; set; }
 
     protected RangeDescriptor? Range => range;
 
-    protected CommandResult Result { get; private set; }
+    protected CommandResult Result => _result;
 
     protected NodeError? Error { get; private set; }
 
     public override void Applied(ReadOnlySpan<CommandResult> results)
     {
-        Result = results[0];
+        _result = results[0];
         Decide();
     }
 
@@ -47,7 +48,7 @@ internal abstract class UnaryWrite(WriteCompletions completions, RangeDescriptor
         try
         {
             calls.Record(new ServedCall(SessionCounts.NameOf(Kind), Origin, range, Begin), this,
-                Error is null ? [Result] : [], Error?.Code, now);
+                Error is null ? Results() : [], Error?.Code, now);
         }
         catch (Exception e)
         {
@@ -59,6 +60,8 @@ internal abstract class UnaryWrite(WriteCompletions completions, RangeDescriptor
     public abstract void Complete();
 
     internal override void BeginsToWait() => EndFlight();
+
+    protected virtual ReadOnlySpan<CommandResult> Results() => new(in _result);
 
     private void EndFlight()
     {

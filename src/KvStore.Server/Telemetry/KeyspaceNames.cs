@@ -19,6 +19,7 @@ internal sealed class KeyspaceNames(KvNode node)
         IncrementRequest increment => Of(increment.Keyspace, increment.Route),
         LoadRequest load => Of(load.Keyspace, load.Route),
         TransactionRequest transaction => Of(transaction.Keyspace, transaction.Route),
+        WriteInOrderRequest writes => Of(writes.Keyspace, writes.Batch?.Route),
         ScanRequest scan => Of(scan.Keyspace, scan.Route),
         ReserveKeysRequest reserve => Of(reserve.Keyspace, route: null),
         QueryIndexRequest query => Of(query.Index?.Keyspace ?? "", route: null),

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using KvStore.Raft;
 using KvStore.Shared.Updates;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
@@ -163,6 +164,9 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             return new CommandResult(CommandStatus.NotANumber, range.Revision) { Current = found };
         Span<byte> digits = stackalloc byte[LongBytesMax];
         Invariant.That(Utf8Formatter.TryFormat(after, digits, out var length));
-        return Put(range, key, digits[..length], ttl, success: new() { Sum = after });
+        var keepsLease = ttl is { Keep: true, Milliseconds: 0 }
+            && ClusterFeature.LeasedCounters.IsEnabledAt(entry.ClusterVersion);
+        var lease = keepsLease ? found.Lease : LeaseAttachments.None;
+        return Put(range, key, digits[..length], ttl, lease, success: new() { Sum = after });
     }
 }

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Shared.Updates;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
@@ -143,9 +144,11 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             reads.TryRead(put.Key.Memory, out previous);
         var value = put.KeepValue ? previous.Value : put.Value.Memory;
         if (put.HasIncrement) value = Sum(put, exists ? previous.Value.Span : "0"u8);
-        var lease = put.KeepLease ? before.Lease : put.Lease;
+        var keepsLease = put.KeepLease || (exists && put is { HasIncrement: true, KeepTtl: true, TtlMs: 0 }
+            && ClusterFeature.LeasedCounters.IsEnabledAt(entry.ClusterVersion));
+        var lease = keepsLease ? before.Lease : put.Lease;
         // A prepared put pins the lease that it keeps, so a series of them could keep that lease from ending.
-        if (put.KeepLease && mode != RunMode.Finish) RefuseIfClosing(lease);
+        if (keepsLease && mode != RunMode.Finish) RefuseIfClosing(lease);
         var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.KeyTime);
         var version = put.Version != 0 ? put.Version : before.NextVersion(entry.VersionOverflow);
         staged.Add(

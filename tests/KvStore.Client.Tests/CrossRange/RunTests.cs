@@ -234,7 +234,7 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
                 break;
             case 6:
                 within.ForEach(entry => model.Remove(entry.Key));
-                tx.Delete(new KvRange(start, end));
+                tx.Delete(start.Length + end.Length == 0 ? KvRange.All : new KvRange(start, end));
                 break;
             case 7:
                 Assert.Equal(model.TryGetValue(key, out var value) ? $"{value}" : null, await tx.GetStringAsync(key));

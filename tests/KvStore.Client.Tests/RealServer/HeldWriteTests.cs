@@ -9,6 +9,7 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
     private readonly GatedStream _stream = new();
     private readonly TaskCompletionSource _answered = new();
     private readonly List<Task> _calls = [];
+    private int _keys;
 
     [Fact]
     public async Task Writes_that_start_during_a_batch_share_one_request()
@@ -38,8 +39,25 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
         await NextRequestAsync();
 
         foreach (var key in keys.Concat(keys))
-            _calls.AddRange([client.PutAsync(key, "1").AsTask(), client.GetAsync(key).AsTask()]);
+            _calls.AddRange([client.PutAsync(key, "1").AsTask(), client.GetAsync(key + "read").AsTask()]);
         written.SetResult();
+        await FinishAsync();
+
+        Assert.Equal(1, _stream.Requests.CurrentCount);
+    }
+
+    [Fact]
+    public async Task The_puts_and_gets_that_wait_for_a_write_of_their_key_share_one_request()
+    {
+        await using var client = Connect();
+        await client.PutAsync(Prefix, "opens the session");
+        await NextRequestAsync();
+        _stream.ResponseGate = _answered.Task;
+        _calls.Add(client.PutAsync(Prefix, "first").AsTask());
+        await NextRequestAsync();
+
+        for (var i = 0; i < 100; i++)
+            _calls.AddRange([client.PutAsync(Prefix, $"{i}").AsTask(), client.GetAsync(Prefix).AsTask()]);
         await FinishAsync();
 
         Assert.Equal(1, _stream.Requests.CurrentCount);
@@ -88,7 +106,7 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
         url => new InterceptedChannel(url, _stream));
 
     private void Put(KvClient client, int count) =>
-        _calls.AddRange(Enumerable.Range(0, count).Select(i => client.PutAsync($"{Prefix}{i}", "1").AsTask()));
+        _calls.AddRange(Enumerable.Range(0, count).Select(_ => client.PutAsync($"{Prefix}{_keys++}", "1").AsTask()));
 
     private async Task NextRequestAsync() => Assert.True(await _stream.Requests.WaitAsync(Patiently.Limit));
 

@@ -81,7 +81,10 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
     /// Draws a key interval, which is either one key prefix or a wider interval that may span ranges.
     /// </summary>
     public KvRange Interval() =>
-        Chance(30) ? KvRange.Prefix(Unit()) : new KvRange(OneOf("", Key("a/")), OneOf("", "l"));
+        Chance(30) ? KvRange.Prefix(Unit()) : Bounded(OneOf("", Key("a/")), OneOf("", "l"));
+
+    private static KvRange Bounded(KvBytes start, KvBytes end) =>
+        start.Length + end.Length == 0 ? KvRange.All : new KvRange(start, end);
 
     /// <summary>
     /// Draws the index of one of the three newest items, which are the most likely to be still valid. Returns null if

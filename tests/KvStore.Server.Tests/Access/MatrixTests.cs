@@ -201,6 +201,9 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
                 (IMessage?)Operation.Descriptor.Fields[(int)each.OperationCase].Accessor.GetValue(each))),
             .. operations.Select(each => ("Kv/Session",
                 (IMessage?)new SessionRequest { Batches = { new Batch { Route = route, Operations = { each } } } })),
+            .. operations.Where(each => each is { Get: null, Scan: null, Load: null }).Select(each => (
+                "Kv/WriteInOrder",
+                (IMessage?)new WriteInOrderRequest { Key = Key, Batch = new() { Operations = { each } } })),
             ("Kv/ReserveKeys", new ReserveKeysRequest
             {
                 Intervals = { new KeyInterval { Key = ByteString.CopyFromUtf8($"{Secret}/reserved") } },

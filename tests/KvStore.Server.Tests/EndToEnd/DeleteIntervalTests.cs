@@ -23,7 +23,8 @@ public sealed class DeleteIntervalTests(SingleNode node) : IClassFixture<SingleN
         foreach (var key in Keys) await client.PutAsync(key, "1");
         bool IsInside(string key) =>
             string.CompareOrdinal(key, start) >= 0 && (end.Length == 0 || string.CompareOrdinal(key, end) < 0);
-        Assert.Equal(Keys.Count(IsInside), await client.DeleteAsync(new KvRange(start, end)));
+        var range = start + end == "" ? KvRange.All : new KvRange(start, end);
+        Assert.Equal(Keys.Count(IsInside), await client.DeleteAsync(range));
         Assert.Equal(Keys.Where(key => !IsInside(key)),
             await client.ScanAsync("").Select(entry => entry.KeyText).ToListAsync());
     }

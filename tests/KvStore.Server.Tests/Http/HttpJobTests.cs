@@ -72,7 +72,7 @@ public sealed class HttpJobTests(HttpCluster cluster) : IClassFixture<HttpCluste
         await RepeatAsync(one, two, "POST", "queues/q/release", $$"""{"receipt":"{{job["receipt"]}}"}""");
         Assert.Equal("1", (await RepeatAsync(one, two, "DELETE", "queues/q/jobs/a", null))["count"]);
 
-        const string add = """{"then":[{"enqueue":{"queue":"q","id":"a","payload":"second"}}]}""";
+        const string add = """{"then":[{"enqueue":{"queue":"q","id":"a","payload":"second","ifAbsent":true}}]}""";
         Assert.Equal("""[{"id":"a"}]""", (await one.PostAsync("transactions", add)).Json["results"]!.ToJsonString());
         Assert.Equal("[{}]", (await two.PostAsync("transactions", add)).Json["results"]!.ToJsonString());
         await (await queue.TakeAsync(Long)).FailAsync("broken");

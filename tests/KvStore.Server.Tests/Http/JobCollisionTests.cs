@@ -163,9 +163,10 @@ public sealed class JobCollisionTests(HttpCluster cluster) : IClassFixture<HttpC
         async Task CompleteAsync(string payload)
         {
             var add = $$$"""{"enqueue":{"queue":"q","id":"a","notBeforeMs":5,"payload":"{{{payload}}}"}}""";
+            const string again = """{"enqueue":{"queue":"q","id":"a","payload":"","ifAbsent":true}}""";
             if (usesHttp)
                 Assert.Equal("""[{"id":"a"},{}]""",
-                    (await EndAsync("complete", $""","then":[{add},{add}]""")).Json["results"]!.ToJsonString());
+                    (await EndAsync("complete", $""","then":[{add},{again}]""")).Json["results"]!.ToJsonString());
             else
                 await (await Queue.TakeAsync(Long)).CompleteAsync(
                     async tx => Assert.True(await queue.TryEnqueueInAsync(tx, "a", payload)));
@@ -180,7 +181,8 @@ public sealed class JobCollisionTests(HttpCluster cluster) : IClassFixture<HttpC
     {
         await OpenAsync($"twice{shape.Length}");
         foreach (var number in "123")
-            shape = shape.Replace($"{number}", $$$"""{"enqueue":{"queue":"q","id":"a","payload":"{{{number}}}"}}""",
+            shape = shape.Replace($"{number}",
+                $$$"""{"enqueue":{"queue":"q","id":"a","ifAbsent":true,"payload":"{{{number}}}"}}""",
                 StringComparison.Ordinal);
 
         var results = (await RepeatAsync("transactions", shape)).Json["results"]!.AsArray();
@@ -188,6 +190,30 @@ public sealed class JobCollisionTests(HttpCluster cluster) : IClassFixture<HttpC
         Assert.Equal("a", (string?)results[0]!["id"]);
         Assert.DoesNotContain("\"id\"", results[1]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Equal([payload], await PayloadsAsync());
+    }
+
+    [Theory]
+    [InlineData("transactions", "[PUT,USED]"), InlineData("transactions", "[PUT,FREE,FREE]")]
+    [InlineData("transactions", """[PUT,{"transaction":{"then":[FREE,USED]}}]""")]
+    [InlineData("queues/q/complete", "[USED,PUT]")]
+    public async Task A_job_whose_id_is_in_use_fails_its_transaction(string path, string shape)
+    {
+        await OpenAsync($"used{path.Length}x{shape.Length}", split: "m");
+        await Queue.EnqueueAsync("running");
+        var receipt = (await _one.PostAsync("queues/q/take", Take)).Expect(200)["receipt"];
+        await Queue.TryEnqueueAsync("used", "first");
+        var operations = shape.Replace("PUT", """{"put":{"key":"a","value":""}}""", StringComparison.Ordinal)
+            .Replace("USED", """{"enqueue":{"queue":"q","id":"used","payload":""}}""", StringComparison.Ordinal)
+            .Replace("FREE", """{"enqueue":{"queue":"q","id":"free","payload":""}}""", StringComparison.Ordinal);
+        var members = path == "transactions" ? "" : $"\"receipt\":\"{receipt}\",";
+
+        var refusal = (await _two.PostAsync(path, $$"""{ {{members}} "then": {{operations}} }""")).Expect(409);
+
+        Assert.Equal("ALREADY_EXISTS", refusal["reason"]);
+        Assert.Contains(shape.Contains("USED", StringComparison.Ordinal) ? "'used'" : "'free'", refusal["detail"],
+            StringComparison.Ordinal);
+        Assert.Null(await _client.GetAsync("a"));
+        Assert.Equal(["first", "running"], await PayloadsAsync());
     }
 
     private async Task OpenAsync(string keyspace, string? split = null)

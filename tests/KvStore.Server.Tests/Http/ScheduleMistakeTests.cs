@@ -9,16 +9,31 @@ public sealed class ScheduleMistakeTests(HttpCluster cluster) : IClassFixture<Ht
 {
     [Theory]
     [InlineData("0 12 * * ? *", "'0 12 * * ?'"), InlineData("0/15 8 ? * 2-6 *", "'0/15 8 ? * 2-6'")]
+    [InlineData("0 0 12 ? * 2-6", "Quartz"), InlineData("0 0 12 ? * 6L", "Quartz")]
+    [InlineData("0 0 13 * 5", "dayMatch"), InlineData("0 30 4 1,15 * MON", "dayMatch")]
     [InlineData("0 0 12 * * ?", null), InlineData("0 0 12 ? * *", null), InlineData("0 12 * * * *", null)]
-    public async Task An_expression_of_AWS_is_accepted_with_a_warning_that_lists_its_runs(string cron, string? advice)
+    [InlineData("0 0 12 ? * MON#2", null), InlineData("0 0 12 * * 2", null), InlineData("0 0 12 ? * 0-4", null)]
+    public async Task A_new_expression_whose_meaning_differs_between_dialects_is_refused(string cron, string? advice)
     {
-        var response = (await cluster.Connect(cluster.Users.Authority.MakeClient("root"))
-            .SendAsync("PUT", "schedulers/aws/jobs/a", $$"""{"cron":"{{cron}}"}""")).Expect(200);
+        var response = await cluster.Connect(cluster.Users.Authority.MakeClient("root"))
+            .SendAsync("PUT", "schedulers/new/jobs/a", $$"""{"cron":"{{cron}}"}""");
 
-        var warning = (string?)response.Json["warning"];
-        if (advice is null) Assert.Null(warning);
-        else Assert.Contains(advice, warning, StringComparison.Ordinal);
-        if (cron == "0 12 * * ? *") Assert.Matches(@"next runs are at (\S+ \d\d:12:00Z[,.] ?){3}$", warning);
+        if (advice is null) Assert.Null(response.Expect(200).Json["warning"]);
+        else Assert.Contains(advice, response.Expect(400)["detail"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_stored_job_is_defined_again_with_a_warning_that_lists_its_runs()
+    {
+        const string key = "scheduler/stored/jobs/a";
+        await new KvScheduler(cluster.Sdk, "stored").ScheduleAsync("a", KvSchedule.Cron("0 12 * * * *"));
+        var stored = (await cluster.Sdk.GetStringAsync(key))!;
+        await cluster.Sdk.PutAsync(key, stored.Replace("* * * *", "* * ? *", StringComparison.Ordinal));
+
+        var response = (await cluster.Connect(cluster.Users.Authority.MakeClient("root"))
+            .SendAsync("PUT", "schedulers/stored/jobs/a", """{"cron":"0 12 * * ? *"}""")).Expect(200);
+
+        Assert.Matches(@"next runs are at (\S+ \d\d:12:00Z[,.] ?){3}$", response["warning"]);
     }
 
     [Fact]

@@ -70,7 +70,11 @@ class Connection:
 
     async def disconnect(self) -> None:
         for name in list(self.exits):
-            await self.release(name)
+            try:
+                await self.release(name)
+            except kvstore.KvError as error:
+                if error.code != "LEASE_LOST":
+                    raise
         if self.kv:
             await self.close()
 

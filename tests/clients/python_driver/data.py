@@ -1,3 +1,4 @@
+import asyncio
 import itertools
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -51,7 +52,10 @@ class DataCommands(Connection):
         return await done(self.kv.delete_in_steps(prefix, fence=to_fence(fence)))
 
     async def delete_all_in_steps(self) -> Any:
-        return await done(self.kv.delete_in_steps(kvstore.Range()))
+        return await done(self.kv.delete_in_steps(kvstore.Range.all()))
+
+    async def delete_between(self, start: str, end: str) -> None:
+        await done(self.kv.commit(then=[op.delete(kvstore.Range(start=start, end=end))]))
 
     async def ttl_of(self, key: str) -> Any:
         return (await done(self.kv.get(key))).ttl
@@ -61,6 +65,16 @@ class DataCommands(Connection):
 
     async def increment(self, key: str) -> Any:
         return await done(self.kv.increment(key))
+
+    async def start_in_order(self, key: str, calls: list[str], numbers: list[int]) -> Any:
+        async def run(call: str, number: int) -> Any:
+            if call == "put":
+                return await self.put(key, str(number)) > 0
+            if call in ("increment", "set_ttl"):
+                return await getattr(self.kv, call)(key, number)
+            return await getattr(self, call)(key)
+
+        return await asyncio.gather(*map(run, calls, numbers))
 
     async def reserve(self, key: str, maximum: int) -> Any:
         return (await done(self.kv.update(key, update.increment(maximum=maximum)))).text

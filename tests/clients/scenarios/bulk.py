@@ -198,6 +198,17 @@ def a_deletion_in_steps_needs_a_prefix_and_a_current_fence(stage: Stage) -> None
     assert kv.count("") == 1
 
 
+@scenario()
+def only_an_explicit_all_deletes_all_keys(stage: Stage) -> None:
+    keyspace = create_keyspace(stage, "never")
+    for settings in (f"DefaultKeyspace={keyspace}", f"DefaultKeyspace={keyspace};Prefix=app/"):
+        kv = stage.connect_string(PLAIN.endpoints, settings)
+        kv.put("key", "")
+        for refusal in (error_of(kv.delete_atomically, ""), error_of(kv.delete_between, "", "")):
+            assert (refusal.code, "upgrade steps" in refusal.message) == ("INVALID_ARGUMENT", True)
+        assert kv.delete_all_in_steps() == 1
+
+
 @scenario(Lane.SECURE, together=True, is_long=True)
 def a_tenant_reads_and_deletes_only_its_own_prefix(stage: Stage) -> None:
     name, prefix, admin = f"t{stage.name}", f"{stage.name}/acme/", stage.sign_in()

@@ -129,8 +129,7 @@ def a_job_id_refuses_a_duplicate_and_cancels_a_waiting_job(stage: Stage) -> None
     assert kv.try_enqueue(queue, "a b", "first", delay=HOUR)
     assert not stage.rival.try_enqueue(queue, "a b", "")
     assert [kv.take(queue), kv.cancel_job(queue, "a b"), kv.cancel_job(queue, "a b")] == [None, True, False]
-    for payload in ["second", "third"]:
-        kv.enqueue_in_transaction(queue, "a b", payload)
+    kv.enqueue_in_transaction(queue, "a b", "second")
     assert kv.take(queue, wait=HOUR, retry_delay=HOUR)["payload"] == "second"
     assert [kv.try_enqueue(queue, "a b", ""), kv.cancel_job(queue, "a b")] == [False, False]
     kv.fail(queue, "broken")
@@ -170,12 +169,15 @@ def a_completion_enqueues_a_successor_with_its_own_id(stage: Stage) -> None:
 
 
 @scenario(lacking="dotnet")
-def a_transaction_that_commits_without_its_job_logs_a_warning(stage: Stage) -> None:
+def a_transaction_fails_if_the_id_of_its_job_is_in_use(stage: Stage) -> None:
     """The .NET SDK has only the call that returns whether the id is free."""
     kv, queue = stage.kv, stage.name
-    for payload, warnings in [("first", 0), ("second", 1)]:
-        kv.enqueue_in_transaction(queue, "order-17", payload)
-        assert len([line for line in kv.logs() if f"order-17 of queue {queue}," in line]) == warnings
+    kv.enqueue_in_transaction(queue, "order-17", "first")
+    while_waiting = error_of(kv.enqueue_in_transaction, queue, "order-17", "second")
+    kv.take(queue, wait=HOUR, max_attempts=1)
+    kv.fail(queue, "broken")
+    while_dead = error_of(kv.enqueue_in_transaction, queue, "order-17", "third")
+    assert [while_waiting.reason, while_dead.reason, kv.get(queue)] == ["ALREADY_EXISTS", "ALREADY_EXISTS", "first"]
 
 
 @scenario()
@@ -210,15 +212,17 @@ def a_cron_job_is_listed_paused_and_run_now(stage: Stage) -> None:
 
 
 @scenario()
-def a_cron_job_can_match_either_day_field_and_warns_without_a_choice(stage: Stage) -> None:
+def a_cron_job_can_match_either_day_field_and_needs_a_choice(stage: Stage) -> None:
     kv, name, cron = stage.kv, stage.name, "0 0 29 2 5"
-    matches = {"a": None, "b": "both", "c": "either"}
-    due = [kv.schedule_days(name, f"{name}{job}", cron, match) for job, match in matches.items()]
-    assert due[0] == due[1] > due[2]
-    assert kv.schedule_states(name) == [[cron, match or "both", None] for match in matches.values()]
     option = {"dotnet": "DayMatch", "typescript": "dayMatch"}.get(stage.drivers[0].flavour, "day_match")
-    warnings = [line for line in kv.logs() if option in line]
-    assert [job for job in matches if any(f"'{name}{job}'" in line for line in warnings)] == ["a"]
+    assert option in error_of(kv.schedule_days, name, name, cron, None).message
+    assert "AWS" in error_of(kv.schedule_days, name, name, "0 12 * * ? *", None).message
+
+    both, either = (kv.schedule_days(name, f"{name}{match}", cron, match) for match in ("both", "either"))
+    assert both > either
+    assert kv.schedule_days(name, f"{name}both", cron, None) == both
+    assert kv.schedule_states(name) == [[cron, "both", None], [cron, "either", None]]
+    assert any(option in line and f"'{name}both'" in line for line in kv.logs())
 
 
 @scenario()

@@ -59,6 +59,15 @@ def a_holder_learns_of_its_loss_when_its_machine_wakes(stage: Stage) -> None:
 
 
 @scenario(Lane.WAITING)
+def leaving_the_block_of_a_lost_lock_or_leadership_is_an_error(stage: Stage) -> None:
+    kv, election = stage.connect(driver=stage.start_own_driver()), f"{stage.name}/election"
+    kv.lock(stage.name)
+    kv.campaign(election)
+    kv.sleep_machine(SLEEP)
+    assert [error_of(kv.release, name).code for name in (stage.name, election)] == ["LEASE_LOST"] * 2
+
+
+@scenario(Lane.WAITING)
 def a_lock_that_is_lost_before_its_response_arrives_is_not_handed_out(stage: Stage) -> None:
     kv = stage.connect_through_proxy(stage.start_own_driver())
     # The .NET SDK repeats an unanswered request every few seconds, which a busy machine leaves it time for.

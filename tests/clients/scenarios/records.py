@@ -130,8 +130,12 @@ def a_transaction_can_update_a_key_several_times(stage: Stage) -> None:
 def an_increment_keeps_or_clears_the_ttl_as_it_is_told(stage: Stage) -> None:
     kv, key = stage.kv, stage.name
     kv.put(key, "1", ttl=3600)
-    assert [kv.increment_with_ttl(key, True), bool(kv.ttl_of(key))] == [2, True]
+    assert [kv.increment(key), bool(kv.ttl_of(key))] == [2, True]
     assert [kv.increment_with_ttl(key, False), kv.ttl_of(key)] == [3, None]
+    kv.put(key, "1", lease=kv.lease(key))
+    assert kv.increment_with_ttl(key, True) == 2
+    kv.release(key)
+    assert kv.get(key) is None
     for stored in ("1\n", str(2**63 - 1)):
         kv.put(key, stored)
         assert [error_of(kv.increment_with_ttl, key, False).code, kv.get(key)] == ["FAILED_PRECONDITION", stored]

@@ -19,3 +19,14 @@ use_OwnLocksByDefault() { quietly ctl keyspace create own-by-default; }
 
 # The SDKs and kvctl take the snapshots of their scans themselves.
 use_SnapshotScans() { :; }
+
+# Only the SDKs send such requests, and they store what single writes would store.
+use_OrderedWrites() { :; }
+
+use_LeasedCounters() {
+  local lease
+  lease=$(ctl lease grant 1h)
+  quietly ctl put features/leased-counter 1 --lease "$lease"
+  quietly ctl incr features/leased-counter
+  quietly ctl lease revoke "$lease"
+}

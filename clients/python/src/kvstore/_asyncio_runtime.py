@@ -13,6 +13,7 @@ from typing import Any, TypeVar, cast
 from . import _clock
 from ._batcher import Batcher
 from ._dialing import dial_staggered
+from ._key_order import KeyOrder
 from ._pool import Connection, Pool
 from ._runtime import Address, Runtime, Signal, run
 from ._write_limiter import WriteLimiter
@@ -30,6 +31,7 @@ class AsyncioRuntime(Runtime):
         self.write_limiter = WriteLimiter()
         self.pool.expected_requests = self.write_limiter.next_round
         self.batcher = Batcher()
+        self.key_order = KeyOrder(self.start)
         self._loop = asyncio.get_running_loop()
         self._tasks: set[asyncio.Task[Any]] = set()
         self._finalizer = _drain_at_shutdown(self.pool)

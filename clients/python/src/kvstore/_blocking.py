@@ -74,9 +74,11 @@ def _enter(
         value = run(manager.__aenter__())
         try:
             yield wrap(value)
-        finally:
-            # The SDK's context managers clean up in the same way after an exception.
-            run(manager.__aexit__(None, None, None))
+        except BaseException as error:
+            # The SDK's context managers suppress no exception.
+            run(manager.__aexit__(type(error), error, error.__traceback__))
+            raise
+        run(manager.__aexit__(None, None, None))
 
     return _adapt(method, convert)
 

@@ -24,6 +24,8 @@ class Call:
     headers: dict[str, str] = field(default_factory=dict)
     is_write: bool = False
     """Whether the call needs an idempotency key to be safe to repeat."""
+    ordered_as: str | None = None
+    """The path of the key among whose calls this one keeps its order."""
     is_read: bool = False
     """Whether the call changes nothing, although its method is not GET."""
     is_stream: bool = False

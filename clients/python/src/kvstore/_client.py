@@ -19,12 +19,22 @@ from ._runtime import Runtime
 from ._scheduler import Scheduler
 from ._settings import Credentials, LockScope, Settings, TokenProvider
 from ._snapshot_read import read_snapshot, to_key_list
-from ._stepped_deletion import delete_in_steps, to_deletable_range
+from ._stepped_deletion import delete_in_steps
 from ._transaction import Transaction, increment_clearing_ttl, note_write, run_transaction
 from ._transport import Transport
 from ._types import Bytes, CommitResult, Consistency, Entry, Fence, JobPolicy, Page, Permits, Range
 from ._watch import Watch
-from ._wire import KEY_ENCODING, Json, fence_member, key_query, milliseconds, read_bytes, segment, to_bytes
+from ._wire import (
+    KEY_ENCODING,
+    Json,
+    fence_member,
+    key_query,
+    milliseconds,
+    read_bytes,
+    segment,
+    to_bytes,
+    to_deletable_range,
+)
 from .update import Update
 
 if TYPE_CHECKING:
@@ -157,7 +167,9 @@ class Client(JsonReader):
     async def set_ttl(self, key: Bytes, ttl: float | None, *, fence: Fence | None = None) -> bool:
         """Changes only the key's TTL, and returns whether the key exists. None clears the TTL."""
         note_write(self._transport, key)
-        return (await self.commit([when.exists(key)], then=[op.set_ttl(key, ttl)], fence=fence)).succeeded
+        call = self._commit_call([when.exists(key)], [op.set_ttl(key, ttl)], (), fence)
+        call.ordered_as = key_path(self._transport, key)
+        return bool((await self._transport.json(call))["succeeded"])
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, fence: Fence | None = None) -> bool:
         """Deletes a key and returns whether it existed. For a prefix, use `delete_in_steps` or `commit`."""
@@ -167,7 +179,7 @@ class Client(JsonReader):
         """Deletes a prefix or a range of any size with many short transactions, and returns the number of keys.
 
         The deletion is not atomic, and keys that are written meanwhile may remain. After a failure, call it again to
-        delete the rest. An empty prefix is refused, so pass `Range()` to delete all keys.
+        delete the rest. An empty prefix is refused, so pass `Range.all()` to delete all keys.
         """
 
         async def delete_step(step: Range) -> int:
@@ -178,8 +190,7 @@ class Client(JsonReader):
     async def increment(self, key: Bytes, delta: int = 1, *, keep_ttl: bool = True, fence: Fence | None = None) -> int:
         """Adds to a counter and returns the sum. A missing key counts as 0.
 
-        With `keep_ttl=False`, it clears the key's TTL and lease, as .NET's `IncrementAsync` does by default. It then
-        runs as a transaction, which can conflict.
+        With `keep_ttl=False`, it clears the key's TTL and lease. It then runs as a transaction, which can conflict.
         """
         if keep_ttl:
             return int((await self.update(key, update.increment(delta), fence=fence)).value)
@@ -204,6 +215,9 @@ class Client(JsonReader):
         call = self._write("PATCH", key, self._prefix.add_to(change.json), query, if_revision, fence)
         if not return_document:
             call.headers["Prefer"] = "return=minimal"
+        # A numbered put also writes other keys.
+        if "append" in change.json:
+            call.ordered_as = None
         return read_entry(self._transport, await self._transport.json(call))
 
     async def scan(
@@ -290,13 +304,7 @@ class Client(JsonReader):
         fence: Fence | None = None,
     ) -> CommitResult:
         """Runs `then` if all conditions hold, and otherwise `otherwise`, atomically over any keys."""
-        stored = self._prefix.add_to
-        success, failure = [stored(each.json) for each in then], [stored(each.json) for each in otherwise]
-        checks = [stored(each.json) for each in conditions]
-        body = fence_member(fence) | {"if": checks, "then": success, "else": failure}
-        is_write = any("get" not in each for each in success + failure)
-        call = Call("transaction", "POST", f"{self._keyspace}/transactions", body, is_write=is_write)
-        result = await self._transport.json(call)
+        result = await self._transport.json(self._commit_call(conditions, then, otherwise, fence))
         results = [read_result(self._transport, each) for each in result["results"]]
         return CommitResult(result["succeeded"], results, result.get("warning"))
 
@@ -341,7 +349,10 @@ class Client(JsonReader):
 
     @asynccontextmanager
     async def lock(self, name: str, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Lock]:
-        """Waits for a lock in the order of arrival, or raises LOCK_TIMEOUT after `wait`."""
+        """Waits for a lock in the order of arrival, or raises LOCK_TIMEOUT after `wait`.
+
+        Leaving the block raises LEASE_LOST if the lock was lost, unless another exception is leaving it.
+        """
         async with hold_lock(self._transport, self._locks, name, ttl, wait) as (lease, fence):
             yield Lock(lease, fence)
 
@@ -387,6 +398,20 @@ class Client(JsonReader):
         path, body = f"keyspaces/{segment(name)}/drop", {"keepGrants": True} if keep_grants else None
         await self._transport.send(Call("keyspace.drop", "POST", path, body, is_write=True))
 
+    def _commit_call(
+        self,
+        conditions: Iterable[when.Condition],
+        then: Iterable[op.Operation],
+        otherwise: Iterable[op.Operation],
+        fence: Fence | None,
+    ) -> Call:
+        stored = self._prefix.add_to
+        success, failure = [stored(each.json) for each in then], [stored(each.json) for each in otherwise]
+        checks = [stored(each.json) for each in conditions]
+        body = fence_member(fence) | {"if": checks, "then": success, "else": failure}
+        is_write = any("get" not in each for each in success + failure)
+        return Call("transaction", "POST", f"{self._keyspace}/transactions", body, is_write=is_write)
+
     def _write(
         self, method: str, key: Bytes, body: bytes | Json | None, query: Json, revision: int | None, fence: Fence | None
     ) -> Call:
@@ -394,7 +419,8 @@ class Client(JsonReader):
         headers = {} if revision is None else {"If-Match": f'"{revision}"'}
         note_write(self._transport, key)
         operation = "update" if method == "PATCH" else method.lower()
-        return Call(operation, method, key_path(self._transport, key), body, query, headers, is_write=True)
+        path = key_path(self._transport, key)
+        return Call(operation, method, path, body, query, headers, is_write=True, ordered_as=path)
 
 
 def _snapshot_query(snapshot: bool) -> Json:

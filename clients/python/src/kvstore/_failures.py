@@ -140,6 +140,8 @@ def _reword(problem: Json) -> Json:
         )
     elif problem["status"] == 412:
         detail = "the key's mod_revision is not if_revision; nothing changed. Read the key again"
+    elif detail.startswith("Job '"):
+        detail = detail.replace("Set dayMatch to", "Set day_match to")
     elif detail.startswith("If-Match "):
         detail = "if_revision must be the mod_revision of an entry, or 0 for a missing key"
     elif problem["status"] == 400 and (names := _LEADING_NAMES.match(detail)):

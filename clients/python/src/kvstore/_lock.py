@@ -52,7 +52,10 @@ class Election:
 
     @asynccontextmanager
     async def campaign(self, value: Bytes, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Leadership]:
-        """Waits until this process is the leader, and publishes the value. Leaving the block resigns."""
+        """Waits until this process is the leader, and publishes the value.
+
+        Leaving the block resigns. It raises LEASE_LOST if the leadership was lost, as the block of a lock does.
+        """
         async with hold_lock(self._transport, self._locks, self._name, ttl, wait, value) as (lease, fence):
             yield Leadership(self._transport, lease, fence)
 
@@ -94,6 +97,7 @@ async def hold_lock(
             if await locks.resolve(name) == full_name:
                 _require(lease, full_name)
                 yield lease, fence
+                _require_still_held(transport, lease, full_name)
                 return
 
 
@@ -123,6 +127,16 @@ async def _claim(
 def _require(lease: Lease, name: str) -> None:
     if lease.lost:
         raise KvError("LEASE_NOT_FOUND", f"The lease for '{name}' {lease._loss}. Retry.")
+
+
+def _require_still_held(transport: Transport, lease: Lease, name: str) -> None:
+    """A forked process never held the lock, and closing the client is no loss, but gives the lock up."""
+    if lease.lost and lease._is_own and not transport.is_closed:
+        raise KvError(
+            "LEASE_LOST",
+            f"The lease for '{name}' {lease._loss}. Another holder may have run at the same time. Check the work that "
+            "the lock protected, and pass its fence with every write (see the upgrade steps of 0.10.0).",
+        )
 
 
 def _read_leader(election: Json) -> Leader | None:

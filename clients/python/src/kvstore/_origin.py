@@ -31,6 +31,7 @@ _MEMBERS = {
         "problems": "index.verify",
         "ready": "queue.status",
         "recordsIndexed": "index.create index.describe",
+        "results": "writes",
         "succeeded": "transaction queue.complete scheduler.complete",
         "token": "sign_in",
     }.items()

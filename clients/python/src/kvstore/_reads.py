@@ -42,8 +42,11 @@ def revision_of(response: Reply) -> int:
 
 
 async def get_entry(transport: Transport, key: Bytes, query: Json) -> Entry | None:
+    call = Call("get", "GET", key_path(transport, key), query=KEY_ENCODING | query)
+    if query.get("consistency") in (None, "linearizable", "quorum") and not query.get("revision"):
+        call.ordered_as = call.path
     try:
-        response = await transport.send(Call("get", "GET", key_path(transport, key), query=KEY_ENCODING | query))
+        response = await transport.send(call)
     except KvError as error:
         if error.reason == "KEY_NOT_FOUND":
             return None

@@ -15,6 +15,7 @@ from ._pool import Connection, Pool
 
 if TYPE_CHECKING:
     from ._batcher import Batcher
+    from ._key_order import KeyOrder
     from ._write_limiter import WriteLimiter
 
 T = TypeVar("T")
@@ -49,6 +50,8 @@ class Runtime(ABC):
     """The blocking client has none, because its number of threads limits its writes in flight."""
     batcher: "Batcher | None" = None
     """The blocking client has none, because each of its calls has a thread and a connection of its own."""
+    key_order: "KeyOrder | None" = None
+    """The blocking client has none, because a thread cannot start a call before its previous one has finished."""
 
     def __init__(self) -> None:
         self.pool = Pool()

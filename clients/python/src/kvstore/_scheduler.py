@@ -82,7 +82,7 @@ class Scheduler(Worker[JobRun]):
             cron: Five fields, or six with seconds first, or a macro such as "@daily".
             time_zone: An id such as "Europe/Berlin". The default is UTC.
             day_match: Whether the day of the month and the day of the week must both match, or either as in crontab.
-                The default is both, with a warning if `cron` restricts both.
+                A new `cron` that restricts both is refused without it.
             at: The time of a one-off job, which is deleted when it has run.
             payload: Data for the handler, at most 64 KiB.
             missed_runs: Which overdue occurrences run. The default is the latest one.

@@ -6,19 +6,9 @@ from dataclasses import replace
 from ._errors import KvError
 from ._reads import read_entry, read_page
 from ._transport import Transport
-from ._types import Bytes, Range
-from ._wire import to_bytes
+from ._types import Range
 
 _STEP_KEYS_MAX = 1000
-
-
-def to_deletable_range(keys: Bytes | Range) -> Range:
-    """Refuses the slips that would delete all keys: an empty prefix, and a bound that is None."""
-    if isinstance(keys, Range):
-        return Range(prefix=to_bytes(keys.prefix), start=to_bytes(keys.start), end=to_bytes(keys.end))
-    if keys is None or not to_bytes(keys):
-        raise ValueError("The prefix of a deletion must not be empty. To delete all keys, pass Range().")
-    return Range(prefix=to_bytes(keys))
 
 
 async def delete_in_steps(transport: Transport, rest: Range, delete: Callable[[Range], Awaitable[int]]) -> int:

@@ -15,7 +15,6 @@ from ._edits import apply_edit
 from ._errors import KvError
 from ._identity import trace
 from ._index_reader import IndexReader
-from ._process import log
 from ._reads import JsonReader, get_entry, read_entry, read_pages
 from ._snapshot_read import read_snapshot, to_key_list
 from ._transport import Transport, backoff
@@ -140,7 +139,7 @@ class Transaction(JsonReader):
     ) -> None:
         """Adds a job to a queue of this keyspace if the transaction commits.
 
-        If `job_id` is in use, the transaction commits without the job, and logs a warning. Prefer `try_enqueue`.
+        If `job_id` is in use, the transaction fails with the reason ALREADY_EXISTS. `try_enqueue` does not.
         """
         self._raise_if_finished()
         self._jobs.append(op.enqueue(queue, payload, not_before=not_before, job_id=job_id).json)
@@ -273,8 +272,7 @@ async def run_transaction(
             commit = members | {"if": attempt._conditions, "then": writes}
             call = Call("transaction", "POST", path, commit, headers={"Prefer": "return=minimal"}, is_write=True)
             call.takeovers = check.takeovers
-            if response := await _commit(transport, call, check if attempt._conditions else None):
-                _warn_of_used_ids(writes, response)
+            if await _commit(transport, call, check if attempt._conditions else None):
                 return result
         conflicts += 1
         self_conflicts = self_conflicts + 1 if attempt._self_conflict else 0
@@ -310,17 +308,6 @@ async def _send(transport: Transport, call: Call) -> Json | None:
         if call.takeovers == transport.takeovers or (call.is_write and error.outcome_unknown):
             raise
         return None
-
-
-def _warn_of_used_ids(writes: list[Json], response: Json) -> None:
-    for write, result in zip(writes, response.get("results", []), strict=False):
-        if (job := write.get("enqueue")) and "id" not in result:
-            log.warning(
-                "A transaction has committed without the job %s of queue %s, because that id is in use. Use "
-                "try_enqueue, which returns false in this case.",
-                job["id"],
-                job["queue"],
-            )
 
 
 async def _run_attempt(attempt: Transaction, body: Callable[[Transaction], Awaitable[T]]) -> T:

@@ -132,9 +132,15 @@ class Transport:
     def _admit(self, call: Call, span: "Span | None") -> Awaitable[Reply]:
         """Chooses the first step of a call. It is no coroutine, because each level of them slows down every call."""
         timeout = self.settings.timeout if call.timeout is None else min(call.timeout, self.settings.timeout)
-        if not call.is_write:
-            return self._retry(call, timeout, span)
-        return self._queue(call, min(timeout, _WRITE_TIMEOUT_MAX), span)
+        if call.is_write:
+            timeout = min(timeout, _WRITE_TIMEOUT_MAX)
+        if call.ordered_as and (order := self.runtime.key_order):
+            send = partial(self._start, span=span) if span else self._start
+            return order.run(call.ordered_as, call, timeout, send, self._start)
+        return self._start(call, timeout, span)
+
+    def _start(self, call: Call, timeout: float, span: "Span | None" = None) -> Awaitable[Reply]:
+        return self._queue(call, timeout, span) if call.is_write else self._retry(call, timeout, span)
 
     async def _queue(self, call: Call, timeout: float, span: "Span | None") -> Reply:
         """Sends a write as soon as few enough others are in flight."""

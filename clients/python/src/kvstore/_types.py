@@ -11,6 +11,16 @@ Bytes = bytes | str
 Consistency = Literal["linearizable", "quorum", "follower", "bounded", "stale"]
 
 
+class _Omitted(bytes):
+    """An empty bound that a deletion can tell from one that the caller has passed."""
+
+    def __reduce__(self) -> str:
+        return "OMITTED"
+
+
+OMITTED = _Omitted()
+
+
 @dataclass(frozen=True, kw_only=True)
 class Range:
     """The keys that start with `prefix` and lie between `start` (inclusive) and `end` (exclusive).
@@ -18,9 +28,9 @@ class Range:
     An operation or a condition of `commit` accepts either the prefix or the bounds.
     """
 
-    prefix: Bytes = b""
-    start: Bytes = b""
-    end: Bytes = b""
+    prefix: Bytes = OMITTED
+    start: Bytes = OMITTED
+    end: Bytes = OMITTED
 
     def __post_init__(self) -> None:
         if self.prefix is None:
@@ -28,6 +38,12 @@ class Range:
         # A bound such as 0 or [] would count as an open one.
         if not all(isinstance(bound, str | bytes | bytearray | memoryview | None) for bound in (self.start, self.end)):
             raise TypeError("The start and the end of a range must be bytes or str.")
+
+    @classmethod
+    def all(cls) -> Self:
+        """Returns the range of all keys, which a deletion accepts instead of an empty prefix."""
+        # No key is smaller than a zero byte.
+        return cls(start=b"\0")
 
     @classmethod
     def single(cls, key: Bytes) -> Self:

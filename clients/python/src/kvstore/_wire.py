@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
-from ._types import Bytes, Fence, Range
+from ._types import OMITTED, Bytes, Fence, Range
 
 Json = dict[str, Any]
 
@@ -56,6 +56,18 @@ def key_query(**keys: Bytes) -> Json:
 
 def to_range(keys: Bytes | Range) -> Range:
     return keys if isinstance(keys, Range) else Range(prefix=keys)
+
+
+def to_deletable_range(keys: Bytes | Range) -> Range:
+    """Returns a copy of a range. It refuses a bound that is given but empty, and a range without any bound."""
+    bounds = keys if isinstance(keys, Range) else Range(prefix=keys or b"")
+    given = [bound for bound in (bounds.prefix, bounds.start, bounds.end) if bound is not OMITTED]
+    if not given or not all(given):
+        raise ValueError(
+            "The prefix or a bound of a deletion is empty, as if a variable were not set. Omit an open bound. To "
+            "delete all keys, pass Range.all() (see the upgrade steps of 0.10.0)."
+        )
+    return Range(prefix=to_bytes(bounds.prefix), start=to_bytes(bounds.start), end=to_bytes(bounds.end))
 
 
 def bytes_members(**members: Bytes) -> Json:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ._types import Bytes, Range
-from ._wire import Json, bytes_members, due_member, keys_members, milliseconds
+from ._wire import Json, bytes_members, due_member, keys_members, milliseconds, to_deletable_range
 from .update import Update
 
 
@@ -35,13 +35,20 @@ def set_ttl(key: Bytes, ttl: float | None) -> Operation:
 
 
 def enqueue(queue: str, payload: Bytes, *, not_before: datetime | None = None, job_id: str | None = None) -> Operation:
-    """Adds a job to a queue of the client's keyspace, unless `job_id` is in use. The result has the job's `id`."""
+    """Adds a job to a queue of the client's keyspace, and returns its `id`. A `job_id` in use fails the commit."""
     job = {"queue": queue, "id": job_id} | bytes_members(payload=payload) | due_member(not_before)
     return Operation({"enqueue": job})
 
 
+def try_enqueue(queue: str, job_id: str, payload: Bytes, *, not_before: datetime | None = None) -> Operation:
+    """Like `enqueue`, but if the id is in use, the commit proceeds without the job, and the result has no `id`."""
+    job = enqueue(queue, payload, not_before=not_before, job_id=job_id).json["enqueue"]
+    return Operation({"enqueue": job | {"ifAbsent": True}})
+
+
 def delete(keys: Bytes | Range) -> Operation:
-    return Operation({"delete": keys_members(keys)})
+    """Deletes a key or a range. An empty prefix or bound is refused, so pass `Range.all()` to delete all keys."""
+    return Operation({"delete": keys_members(to_deletable_range(keys) if isinstance(keys, Range) else keys)})
 
 
 def update(key: Bytes, change: Update, *, ttl: float | None = None, lease: str | None = None) -> Operation:

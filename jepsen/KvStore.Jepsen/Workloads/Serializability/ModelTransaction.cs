@@ -166,7 +166,7 @@ internal sealed class ModelTransaction(ModelState before, GeneratedCall call, bo
     private string Increment(Step.Increment increment)
     {
         var sum = $"{(NumberOf(increment.Key) ?? 0) + increment.Delta}";
-        Write(increment.Key, sum, new Lifetime());
+        Write(increment.Key, sum, Find(increment.Key) is null ? new Lifetime() : null);
         return increment.IsBlind ? "" : sum;
     }
 

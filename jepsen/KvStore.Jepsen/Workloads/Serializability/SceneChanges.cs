@@ -101,7 +101,7 @@ internal sealed class SceneChanges(GeneratorScene scene, GeneratedHistory histor
             await history.RecordAsync(call =>
             {
                 call.Steps.Add(new Step.Release(held.FencingToken));
-                return held.DisposeAsync().AsTask();
+                return held.AbandonAsync();
             });
         }
 

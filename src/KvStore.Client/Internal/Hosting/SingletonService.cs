@@ -30,8 +30,7 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
             {
                 var leadership =
                     await client.Elections.CampaignAsync(name, instance, campaign, stoppingToken).ConfigureAwait(false);
-                await using (leadership.ConfigureAwait(false))
-                    await LeadAsync(leadership, stoppingToken).ConfigureAwait(false);
+                await LeadAsync(leadership, stoppingToken).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
             {
@@ -67,6 +66,10 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
             when (term.IsCancellationRequested || leadership.Lost.IsCancellationRequested)
         {
             if (!stoppingToken.IsCancellationRequested) SingletonLogMessages.Lost(_log, name);
+        }
+        finally
+        {
+            await leadership.AbandonAsync().ConfigureAwait(false);
         }
     }
 }

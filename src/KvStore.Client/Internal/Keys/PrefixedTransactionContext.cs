@@ -17,7 +17,7 @@ internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, K
 
     public void Delete(KvBytes key) => stored.Delete(Prefix.Add(key));
 
-    public void Delete(KvRange range) => stored.Delete(Prefix.Add(range));
+    public void Delete(KvRange range) => stored.Delete(Prefix.Add(CallOptionChecks.CheckDeletion(range)));
 
     public ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>

@@ -7,6 +7,8 @@ internal sealed class AcquiredLock(KvClient client, LockCalls calls, KvLease lea
 {
     public KvLease Lease => lease;
 
+    public bool IsLost => lease.SafeFor == TimeSpan.Zero && !client.IsDisposed;
+
     public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) =>
         calls.ReleaseAsync(fence.Lock, fence.Token, cancellationToken);
 

@@ -11,6 +11,8 @@ internal sealed class FakeLock(CancellationToken lost, Action? released) : ILock
 
     public KvLease Lease { get; } = new(new KvLeaseId(1), TimeToLive, lost);
 
+    public bool IsLost => Lease.Lost.IsCancellationRequested;
+
     public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task GiveUpLeaseAsync(KvFence fence)

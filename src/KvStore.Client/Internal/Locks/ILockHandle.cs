@@ -8,6 +8,9 @@ internal interface ILockHandle
     /// <summary>The lease under which the lock is held.</summary>
     KvLease Lease { get; }
 
+    /// <summary>Whether the lock may have passed on. Disposing the client is no loss, but gives the lock up.</summary>
+    bool IsLost { get; }
+
     /// <summary>Releases the lock in the cluster.</summary>
     Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken);
 

@@ -5,6 +5,7 @@ using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Wire;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Operations;
 
@@ -55,6 +56,14 @@ internal sealed class Operation
     public bool KeepsTtl;
     /// <summary>Whether the write, or any put of the transaction, sets or keeps a TTL.</summary>
     public bool UsesTtl;
+    /// <summary>A feature that the write needs, and that the caller could not check without a cluster map.</summary>
+    public ClusterFeature? Feature;
+    /// <summary>Whether the operation takes its place in the <see cref="KeyOrder"/>.</summary>
+    public bool IsOrdered;
+    /// <summary>Whether the operation is a transaction whose result can contain a stored value of any size.</summary>
+    public bool MayReturnValue;
+    /// <summary>Whether the operation is a get whose caller needs to know if the key is contended.</summary>
+    public bool IsOfTransaction;
     public bool FailsWithoutSpace;
     /// <summary>The name of the fence's lock in UTF-8, or null if the write has no fence.</summary>
     public byte[]? FenceLock;
@@ -65,6 +74,12 @@ internal sealed class Operation
     public uint MaxStalenessMilliseconds;
     public ulong AtRevision;
     public TimeSpan Timeout;
+
+    // The place in the line of the key. The lock of the key order guards these fields.
+    public KeyOrder? Order;
+    public uint Line;
+    public LinePlace Place;
+    public Operation? Earlier, Later;
 
     // The state of the attempts. Only the operation's current owner accesses these fields.
     public RangeRoute? Route;
@@ -79,6 +94,8 @@ internal sealed class Operation
     /// id.
     /// </summary>
     public bool MayBeApplied;
+    /// <summary>Whether a <see cref="LoggedRead"/> has replaced the kind and the value of this get.</summary>
+    public bool IsLoggedRead;
     public int Attempts;
     public TriedReplicas Tried;
     /// <summary>How many cluster maps have arrived while the operation was waiting for one.</summary>
@@ -145,6 +162,9 @@ internal sealed class Operation
     /// </summary>
     public void Signal()
     {
+        // The continuation may wait for another call on this key. A cancelled operation can still be in flight, so it
+        // keeps its place until its owner releases it.
+        if (!Cancelled) Order?.Leave(this, mayDispatch: true);
         Telemetry?.End(Error);
         if (Error is { } error) _source.SetException(error);
         else _source.SetResult(true);
@@ -166,6 +186,7 @@ internal sealed class Operation
     /// </summary>
     public void Release()
     {
+        Order?.Leave(this, mayDispatch: false);
         DropSession();
         DropHolder();
     }
@@ -214,9 +235,9 @@ internal sealed class Operation
 
     KvEntry? IValueTaskSource<KvEntry?>.GetResult(short token)
     {
-        var result = Entry;
+        var (result, response) = (Entry, Response);
         Take(token);
-        return result;
+        return response is null ? result : LoggedRead.EntryOf(response);
     }
 
     TransactionRead IValueTaskSource<TransactionRead>.GetResult(short token)
@@ -307,6 +328,12 @@ internal sealed class Operation
         TtlMilliseconds = 0;
         KeepsTtl = false;
         UsesTtl = false;
+        Feature = null;
+        IsOrdered = false;
+        MayReturnValue = false;
+        IsOfTransaction = false;
+        Place = LinePlace.Running;
+        IsLoggedRead = false;
         FailsWithoutSpace = false;
         FenceLock = null;
         FenceToken = 0;

@@ -55,6 +55,14 @@ internal sealed class CronPattern
         FieldsOf(expression) is [_, _, var dayOfMonth, _, var dayOfWeek, "*"] fields
         && (dayOfMonth == "?" || dayOfWeek == "?") ? string.Join(' ', fields[..5]) : null;
 
+    /// <summary>
+    /// Whether the expression looks like one of Quartz and gives a day of the week as a number. Quartz has six fields
+    /// with '?' in one day field, and counts from 1 for Sunday.
+    /// </summary>
+    public static bool HasQuartzWeekdays(string expression) => FieldsOf(expression) is [_, _, _, "?", _, var dayOfWeek]
+        && dayOfWeek.Split(',', '-').Where(day => day is [>= '0' and <= '9', ..]).ToList() is { Count: > 0 } numbers
+        && !numbers.Exists(day => day[0] == '0');
+
     public static string ToStored(string expression, KvDayMatch? dayMatch) =>
         dayMatch == KvDayMatch.Either && RestrictsBothDays(expression) ? expression + EitherDay : expression;
 

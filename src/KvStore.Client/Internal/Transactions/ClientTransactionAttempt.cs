@@ -155,6 +155,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     public void Delete(KvRange range)
     {
+        CallOptionChecks.CheckDeletion(range);
         lock (_gate)
         {
             ThrowIfClosed();
@@ -171,9 +172,10 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         // One critical section reads and writes, so that concurrent increments of a key within the body add up.
         lock (_gate)
         {
-            var sum = Counter.Add(Find(key), delta);
+            var entry = Find(key);
+            var sum = Counter.Add(entry, delta);
             Writes.Updates.RequireNone(key);
-            Writes.Put(BufferedPut.Of(_keyspace, key, Counter.ToValue(sum), options));
+            Writes.Put(BufferedPut.OfAddition(_keyspace, key, delta, options).AppliedTo(entry));
             return sum;
         }
     }
@@ -186,7 +188,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
             await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
             return;
         }
-        var addition = BufferedPut.Of(_keyspace, key, default, options) with { Delta = delta };
+        var addition = BufferedPut.OfAddition(_keyspace, key, delta, options);
         await ResolveUpdatesAsync(key, cancellationToken).ConfigureAwait(false);
         lock (_gate)
         {
@@ -423,7 +425,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
             && await awaited.WaitAsync(_keyspace.Client.HotKeys.Time, token).ConfigureAwait(false) is { } commit
             && TryFetchFrom(commit, copy, scope))
             return;
-        var (entry, isContended) = await _keyspace.ReadAsync(copy, run.Timeout, token).ConfigureAwait(false);
+        var (entry, isContended) = await _keyspace.ReadAsync(copy, run.Timeout, number, token).ConfigureAwait(false);
         lock (_gate)
         {
             ThrowIfClosed();

@@ -112,10 +112,10 @@ internal sealed class WriteBuffer
             foreach (var key in PutsIn(interval).Select(put => put.Key).Order(KeyIntervals.KeyOrder))
             {
                 if (KeyIntervals.WithValidStart(rest with { End = key }, limits) is { } before)
-                    yield return KvOperation.Delete(before);
+                    yield return KvOperation.DeleteInterval(before);
                 rest = rest with { Start = KvRange.Single(key).End };
             }
-            if (KeyIntervals.WithValidStart(rest, limits) is { } last) yield return KvOperation.Delete(last);
+            if (KeyIntervals.WithValidStart(rest, limits) is { } last) yield return KvOperation.DeleteInterval(last);
         }
         foreach (var update in Updates.Operations) yield return update;
         // The nodes refuse these deletes if a numbered put has created their keys.

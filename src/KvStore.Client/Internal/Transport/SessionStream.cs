@@ -34,6 +34,7 @@ internal sealed class SessionStream
     private readonly Action _readOn;
     private readonly Lock _gate = new();
     private readonly SlotTable _slots = new();
+    private readonly List<Operation> _riders = [];
     private readonly List<Operation> _ended = [];
     private readonly List<(Operation Operation, Failure Failure)> _failed = [];
     /// <summary>Completes when the stream has closed and has handed its operations back.</summary>
@@ -153,18 +154,34 @@ internal sealed class SessionStream
                     operation.Release();
                     continue;
                 }
-                if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
-                _bulk?.ExtendUnsent(operation);
-                operation.SentAt = now;
-                if (operation.IsWrite) _unansweredWrites++;
-                var id = _slots.Add(operation);
-                _request.BatchFor(operation).Add(operation, id, _dispatcher.MillisecondsUntil(operation.Deadline, now));
-                if (operation.Telemetry is { } telemetry) _request.AddTrace(id, telemetry);
-                bytes += operation.WireBytes;
+                bytes += Add(operation, now);
+                if (operation.Later is null) continue;
+
+                var limits = new RiderLimits(operation, Math.Min(bytesMax - bytes, _slots.Room), takesReads: true);
+                _dispatcher.TakeRiders(operation, limits, _connection.Address, _riders);
+                foreach (var rider in _riders)
+                {
+                    _bulk?.Enqueued(rider);
+                    bytes += Add(rider, now);
+                }
+                _riders.Clear();
             }
             _request.Seal();
         }
         return index;
+    }
+
+    /// <summary>Adds an operation to the request, and returns its size. The caller holds the lock.</summary>
+    private int Add(Operation operation, long now)
+    {
+        if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
+        _bulk?.ExtendUnsent(operation);
+        operation.SentAt = now;
+        if (operation.IsWrite) _unansweredWrites++;
+        var id = _slots.Add(operation);
+        _request.BatchFor(operation).Add(operation, id, _dispatcher.MillisecondsUntil(operation.Deadline, now));
+        if (operation.Telemetry is { } telemetry) _request.AddTrace(id, telemetry);
+        return operation.WireBytes;
     }
 
     /// <summary>

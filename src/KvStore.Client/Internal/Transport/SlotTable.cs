@@ -20,7 +20,10 @@ internal sealed class SlotTable
     /// <summary>The number of slots that hold an operation.</summary>
     public int Count { get; private set; }
 
-    public bool IsFull => _free.Count == 0 && _high == CapacityMax;
+    /// <summary>The number of free slots.</summary>
+    public int Room => _free.Count + CapacityMax - _high;
+
+    public bool IsFull => Room == 0;
 
     public ulong Add(Operation operation)
     {

@@ -2,18 +2,23 @@ using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using KvStore.Client.Internal.Operations;
 using KvStore.Client.Internal.Routing;
+using KvStore.Client.Internal.Wire;
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>Sends each operation to a node in a separate unary gRPC call.</summary>
+/// <summary>Sends each operation to a node in a unary gRPC call, which only its riders share.</summary>
 internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) : IOperationSender
 {
     /// <summary>A node's rate limit delays the response to a bulk write by up to this time.</summary>
     private static readonly TimeSpan BulkPauseMax = TimeSpan.FromSeconds(5);
+
+    private const int RiderBytesMax = 256 << 10;
 
     private readonly AttemptTimer _limit =
         new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds) + (isBulk ? BulkPauseMax : default),
@@ -79,16 +84,19 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         }
         Failure? failure = null;
         CallOptions options = default;
+        var shared = WithRiders(operation);
         try
         {
             var now = dispatcher.Now;
             if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
             operation.SentAt = now;
             options = OptionsOf(operation, now);
-            var call = Call(operation, options);
+            var call = shared is null ? Call(operation, options)
+                : connection.Kv.WriteInOrderAsync(OrderedBatch.RequestOf(shared), options).ResponseAsync;
             await call.ConfigureAwait(false);
             result = _limit.Completed(now);
-            Take(operation, call);
+            if (shared is null) Take(operation, call);
+            else OrderedBatch.Answer(dispatcher, shared, ((Task<WriteInOrderResponse>)call).Result);
             connection.Works();
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled
@@ -114,12 +122,26 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         {
             if (failure is { Code: ErrorCode.Unavailable, OutcomeUnknown: false, Cause: not null })
                 connection.Rest(failure, dispatcher.Now);
-            if (operation.Deadline <= dispatcher.Now && failure.Code == ErrorCode.DeadlineExceeded
-                && failure.OutcomeUnknown)
-                dispatcher.Expire(operation, TimeoutPhase.Sent);
-            else dispatcher.OnFailure(operation, failure);
+            foreach (var failed in shared ?? [operation])
+            {
+                if (failed.Deadline <= dispatcher.Now && failure.Code == ErrorCode.DeadlineExceeded
+                    && failure.OutcomeUnknown)
+                    dispatcher.Expire(failed, TimeoutPhase.Sent);
+                else dispatcher.OnFailure(failed, failure);
+            }
         }
         dispatcher.Completions.Drain();
+    }
+
+    /// <summary>Returns a write and the writes that follow it in one call, or null if there are none.</summary>
+    private List<Operation>? WithRiders(Operation first)
+    {
+        if (first.Later is null || first.IsLoggedRead || !dispatcher.Topology.Supports(ClusterFeature.OrderedWrites))
+            return null;
+        var writes = new List<Operation>();
+        var limits = new RiderLimits(first, RiderBytesMax - first.Value.Length, takesReads: false);
+        dispatcher.TakeRiders(first, limits, connection.Address, writes);
+        return writes.Count == 0 ? null : [first, .. writes];
     }
 
     /// <summary>

@@ -80,6 +80,7 @@ internal static class KeyEndpoints
     public static async Task PatchAsync(HttpCall call)
     {
         var body = RequestBody.WithoutByteOrderMark(await call.ReadBodyAsync().ConfigureAwait(false));
+        var list = new WriteList(call, KeyOf(call));
         var put = new TransactionPut
         {
             Key = KeyOf(call), TtlMs = call.Target.Number("ttlMs", min: 1) ?? 0,
@@ -88,9 +89,18 @@ internal static class KeyEndpoints
             {
                 "application/json-patch+json" => new() { JsonPatch = UnsafeByteOperations.UnsafeWrap(body) },
                 "application/merge-patch+json" => new() { JsonMergePatch = UnsafeByteOperations.UnsafeWrap(body) },
-                _ => JsonInput.Parse(body, new(call.Memory.Request), UpdateJson.Read),
+                _ => JsonInput.Parse(body, new(call.Memory.Request),
+                    json => list.TryRead(json) ? null : UpdateJson.Read(json)),
             },
         };
+        if (put.Update is null)
+        {
+            if (IsConditional(call) || put.TtlMs != 0 || put.Lease != 0)
+                throw ProblemException.Invalid("writes: cannot be combined with a condition, a TTL or a lease");
+            await list.CommitAsync().ConfigureAwait(false);
+            return;
+        }
+
         var response = await CommitAsync(call, new() { Put = put }).ConfigureAwait(false);
         var result = response.Results[0].Put.Update;
         if (result.Changed) SetTag(call, response.Revision);

@@ -5,6 +5,7 @@ using KvStore.Protocol.Queues;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
+using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
 using sdk::KvStore.Client.Internal.Recipes;
 using sdk::KvStore.Client.Internal.Recipes.Jobs;
@@ -34,12 +35,14 @@ internal sealed class NewJobs(HttpCall call)
         var keys = QueueEndpoints.KeysOf(json.Text("queue") ?? throw json.Missing("queue"));
         var due = json.Number("notBeforeMs", QueueEndpoints.MillisecondsMax);
         var payload = json.Bytes("payload") ?? throw json.Missing("payload");
+        var isOptional = json.Flag("ifAbsent") ?? false;
         _jobsByCounter.TryAdd(keys.Sequence, []);
         if (json.Text("id") is { } id)
         {
             call.Ranges.Map.Require(ClusterFeature.JobIds);
-            json.Memory.Add(20 * (ParsingMemory.ObjectBytes + keys.Waiting.Length + id.Length));
-            var add = WithChosenIds.Add(keys, QueueTable.ChosenId(id), payload, QueueEndpoints.DueOrNow(due));
+            json.Memory.Add(24 * (ParsingMemory.ObjectBytes + keys.Waiting.Length + id.Length));
+            var add = WithChosenIds.Add(keys, QueueTable.ChosenId(id), payload, QueueEndpoints.DueOrNow(due),
+                isOptional);
             _ids[add] = id;
             return add;
         }
@@ -83,12 +86,23 @@ internal sealed class NewJobs(HttpCall call)
         while (true)
         {
             request.WriteId = writes.Next();
-            if (RequireFreeKeys() is not { Count: > 0 } free)
-                return await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
-            var response = await TransactionEndpoints.SendAsync(call, Guarded(request, free)).ConfigureAwait(false);
+            if (RequireFreeKeys() is not { Count: > 0 } free) return await SendAsync(request).ConfigureAwait(false);
+            var response = await SendAsync(Guarded(request, free)).ConfigureAwait(false);
             if (HasRun(response)) return response;
             _collisions++;
             await AllocateIdsAsync(writes).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<TransactionResponse> SendAsync(TransactionRequest request)
+    {
+        try
+        {
+            return await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
+        }
+        catch (Exception e) when (WithChosenIds.Explain(Errors.Of(e)) is { } error)
+        {
+            throw new ProblemException(new Problem(error));
         }
     }
 

@@ -19,8 +19,8 @@ internal static class ScheduleEndpoints
             await call.ReadJsonAsync(json => (ReadSchedule(json), json.Bytes("payload"))).ConfigureAwait(false);
         var scheduler = await OpenForWriteAsync(call).ConfigureAwait(false);
         var job = call.Target.Text("{id}")!;
-        var next =
-            await scheduler.ScheduleAsync(job, schedule, payload?.Memory ?? default, call.Ended).ConfigureAwait(false);
+        var next = await scheduler.DefineJobAsync(job, schedule, payload?.Memory ?? default, "dayMatch", call.Ended)
+            .ConfigureAwait(false);
         await call.SendJsonAsync(json =>
         {
             json.WriteNumber("nextRunMs", next.ToUnixTimeMilliseconds());

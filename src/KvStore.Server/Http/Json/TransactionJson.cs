@@ -152,17 +152,22 @@ internal sealed class TransactionJson(HttpCall call)
         return get;
     }
 
-    public static TransactionPut ReadPut(JsonInput json) => new()
+    public static TransactionPut ReadPut(JsonInput json) =>
+        ReadPut(json, json.Bytes("key") ?? throw json.Missing("key"));
+
+    public static TransactionPut ReadPut(JsonInput json, ByteString key) => new()
     {
-        Key = json.Bytes("key") ?? throw json.Missing("key"),
-        Value = json.Bytes("value") ?? throw json.Missing("value"),
+        Key = key, Value = json.Bytes("value") ?? throw json.Missing("value"),
         Lease = json.Lease("lease") ?? 0, TtlMs = json.Number("ttlMs", min: 1) ?? 0,
         KeepTtl = json.Flag("keepTtl") ?? false,
     };
 
-    private static TransactionPut ReadUpdate(JsonInput json) => new()
+    private static TransactionPut ReadUpdate(JsonInput json) =>
+        ReadUpdate(json, json.Bytes("key") ?? throw json.Missing("key"));
+
+    public static TransactionPut ReadUpdate(JsonInput json, ByteString key) => new()
     {
-        Key = json.Bytes("key") ?? throw json.Missing("key"), Update = UpdateJson.Read(json),
+        Key = key, Update = UpdateJson.Read(json),
         Lease = json.Lease("lease") ?? 0, TtlMs = json.Number("ttlMs", min: 1) ?? 0,
     };
 
@@ -174,7 +179,13 @@ internal sealed class TransactionJson(HttpCall call)
 
     public static TransactionDelete ReadDelete(JsonInput json)
     {
+        // No key is smaller than a zero byte.
+        if (json.Flag("all") == true) return new() { Key = ByteString.CopyFrom(0), End = ByteString.Empty };
+
         var (key, end) = ReadKeys(json);
+        if (key.IsEmpty && end is { IsEmpty: true })
+            throw json.Invalid("the prefix or both bounds are empty, as if a variable were not set. To delete all "
+                + "keys, send \"all\": true (see the upgrade steps of 0.10.0)");
         return end is null ? new() { Key = key } : new() { Key = key, End = end };
     }
 }

@@ -109,7 +109,7 @@ internal sealed class HealthyGroups(StackWorld world) : Workload(world)
         needs = needs with { Kind = CallKind.GuardedWrite, Registered = [GroupOf(key)] };
         await caller.For(needs)
             .DoAsync($"fenced put {key}", () => client.PutAsync(key, "1", new() { Fence = held.Fence }).AsTask());
-        await caller.For(AfterUse(needs, key)).DoAsync($"release {key}", () => held.DisposeAsync().AsTask());
+        await caller.For(AfterUse(needs, key)).DoAsync($"release {key}", () => held.AbandonAsync());
     }
 
     private static async Task UseHttpAsync(Caller caller, string key)

@@ -52,11 +52,26 @@ internal sealed class Holders(StackWorld world) : Workload(world)
             () => caller.Client.PutAsync(key, "1", new() { Fence = held.Fence }).AsTask(), loss.IsReported);
         await KeepAsync(held, loss, until: World.Now + (options.TimeToLive * 3));
 
-        var release = await caller.DoAsync($"release {name}", () => held.ReleaseAsync());
+        var release = await caller.DoAsync($"release {name}", () => ReleaseAsync(held));
         if (!release.IsDone || await AcquireAsync() is not { IsDone: true, Value: var again }) return;
         Require(again is not null || !World.Primary.LeaseExcuses.WasHealthySince(began),
             () => $"lock {name} is not free after its release");
-        if (again is not null) await caller.DoAsync($"release {name}", () => again.DisposeAsync().AsTask());
+        if (again is not null) await caller.DoAsync($"release {name}", () => again.AbandonAsync());
+    }
+
+    /// <summary>A release must report the loss of its lock, and nothing else as a loss.</summary>
+    private async Task ReleaseAsync(KvLock held)
+    {
+        var wasLost = held.SafeFor == TimeSpan.Zero;
+        try
+        {
+            await held.ReleaseAsync();
+            Require(!wasLost, () => $"the release of {held.Name} has not reported its loss");
+        }
+        catch (KvLeaseLostException e) when (wasLost)
+        {
+            if (e.InnerException is KvException failure) throw failure;
+        }
     }
 
     /// <summary>Most TTLs are just long enough to outlast an election, so that a needless delay shows.</summary>

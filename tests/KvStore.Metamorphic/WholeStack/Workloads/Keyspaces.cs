@@ -68,6 +68,6 @@ internal sealed class Keyspaces(StackWorld world) : Workload(world)
             return;
         Require(held.Fence.Lock == (keyspace.OwnLocks ? $"{name}@{name}" : name),
             () => $"a lock of {name} with OwnLocks={keyspace.OwnLocks} has the name {held.Fence.Lock}");
-        await caller.DoAsync("release", () => held.DisposeAsync().AsTask());
+        await caller.DoAsync("release", () => held.AbandonAsync());
     }
 }

@@ -28,7 +28,7 @@ internal sealed class Locks(StackWorld world) : Workload(world)
                 () => client.PutAsync(key, value, new() { Fence = held.Fence }).AsTask(), loss.IsReported);
             if (put.IsDone) _check.Accepted(key, held.FencingToken, newest, new(put.Value.Revision), value);
         }
-        await caller.DoAsync("release", () => held.DisposeAsync().AsTask());
+        await caller.DoAsync("release", () => held.AbandonAsync());
     }
 
     public override async Task FinishAsync(KvClient client)

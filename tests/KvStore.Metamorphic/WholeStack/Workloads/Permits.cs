@@ -29,7 +29,7 @@ internal sealed class Permits(StackWorld world) : Workload(world)
         await World.PassUpToAsync(1.5);
         loss.Check("a permit", permit.SafeFor);
         _held.Remove(permit);
-        await caller.DoAsync("leave", () => permit.DisposeAsync().AsTask());
+        await caller.DoAsync("leave", () => permit.AbandonAsync());
     }
 
     public override async Task FinishAsync(KvClient client)

@@ -31,7 +31,7 @@ internal sealed class JobLock
         Lease = held.Lease;
         _lost = () => held.Lost;
         _safeFor = () => held.SafeFor;
-        _release = _ => held.DisposeAsync().AsTask();
+        _release = _ => held.AbandonAsync();
         _releaseLost = () => held.ReleaseLostAsync(CancellationToken.None);
         _tryReleaseIfLost = held.DiscardAsync;
     }
