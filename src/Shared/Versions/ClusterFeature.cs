@@ -132,14 +132,11 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature CountedDowntime = new(10, "counting downtime against the TTLs of keys");
     public static readonly ClusterFeature DroppedGrants = new(10, "removing the grants of a dropped keyspace");
     public static readonly ClusterFeature OwnLocksByDefault = new(10, "giving a new keyspace its own locks by default");
-<<<<<<< HEAD
     /// <summary>It changes no state, but nodes of earlier releases would refuse the scan's resume token.</summary>
     public static readonly ClusterFeature SnapshotScans = new(10, "a gRPC scan of several ranges from one snapshot");
-=======
     /// <summary>It changes no state, but a node of an earlier release could not serve a forwarded call.</summary>
     public static readonly ClusterFeature OrderedWrites = new(10, "a request with several writes of one key");
     public static readonly ClusterFeature LeasedCounters = new(10, "keeping the lease of an incremented key");
->>>>>>> e697b1455 (Keep the order of calls, and make the defaults of writes safe)
 
     public uint Version => version;
 
