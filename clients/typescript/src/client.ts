@@ -14,13 +14,7 @@ import type {
 } from "./options.js";
 import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
-<<<<<<< HEAD
-import {
-  checkDeletion, checkRange, extentOf, getEntry, keyPath, readCall, readPage, readPages, revisionOf,
-} from "./reads.js";
-=======
-import { checkRange, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
->>>>>>> e697b1455 (Keep the order of calls, and make the defaults of writes safe)
+import { checkRange, extentOf, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
 import { Scheduler } from "./scheduler.js";
 import { Index, readStatus, type IndexStatus, type StatusJson } from "./secondary-index.js";
 import { readSnapshot } from "./snapshot-read.js";

@@ -1,12 +1,7 @@
 import { copy, toBase64Url, toBytes, type Bytes, type BytesMember } from "./bytes.js";
 import type { Reply } from "./connector.js";
 import { Entry, type EntryJson } from "./entry.js";
-<<<<<<< HEAD
-import type { Operation } from "./operations.js";
 import type { PageOptions, Range, RangeReadOptions, ReadOptions, ScanOptions } from "./options.js";
-=======
-import type { PageOptions, Range, ReadOptions, ScanOptions } from "./options.js";
->>>>>>> e697b1455 (Keep the order of calls, and make the defaults of writes safe)
 import { classOf } from "./platform.js";
 import type { Transport } from "./transport.js";
 import { keyQuery, type Call, type Query } from "./wire.js";
