@@ -110,7 +110,8 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, CallerAuthen
 
         var users = gate.LastUsers;
         var userId = users.FindUser(name)?.Id ?? users.FindIdentity(name)?.Id
-            ?? throw new NodeException(Authorizer.InvalidToken);
+            ?? throw new ConsoleRefusedException(StatusCodes.Status401Unauthorized,
+                $"{name} is not a user of the cluster. The root of an etcd keyspace needs its client certificate.");
         var cookie = new ConsoleSession(userId, users.State.Revision).Seal(token, users);
         Cookies.AppendResponseCookie(http, _cookie, cookie, Cookie(maxAge));
         http.Response.StatusCode = StatusCodes.Status204NoContent;
