@@ -274,7 +274,8 @@ public sealed class KvBackupStore : IDisposable
         CancellationToken cancellationToken)
     {
         var hasOtherContent = target.IsWholeCluster
-            && (source.Keyspaces.Exists(keyspace => keyspace.Definition is { Id: > 0 } or { Indexes: [_, ..] })
+            && (source.Keyspaces.Exists(keyspace =>
+                    keyspace.Definition is { Id: > 0 } or { Indexes: [_, ..] } or { SpreadPrefixes: [_, ..] })
                 || await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..]);
         if (hasOtherContent)
         {
