@@ -79,7 +79,8 @@ public sealed partial class EditTests(SingleNode node) : SharedNode(node)
     {
         var calls = 0;
 
-        await EditAsync<IEnumerable<Line>>(Twins, lines => lines.Select(line => line with { Id = $"{++calls}" }));
+        await EditAsync<IEnumerable<Line>>("""[{"sku":"a"},{"sku":"a"}]""",
+            lines => lines.Select(line => line with { Id = $"{++calls}" }));
 
         Assert.Equal(2, calls);
     }
