@@ -69,7 +69,7 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
             case CompareAndSwapRequest r:
                 Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
                 break;
-            case WriteInOrderRequest r: WriteEach(r.Keyspace, r.Batch ?? new()); break;
+            case WriteInOrderRequest r: WriteEach(r.Keyspace, r.Key, r.Batch ?? new()); break;
             case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
             case SnapshotRequest r: KeyAccessBuilder.Snapshot(access, r); break;
             case HoldSnapshotRequest r: KeyAccessBuilder.Snapshot(access, r.Snapshot ?? new()); break;
@@ -120,7 +120,7 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
             return In(keyspace, route);
         }
 
-        void WriteEach(string keyspace, Batch batch)
+        void WriteEach(string keyspace, ByteString routingKey, Batch batch)
         {
             KeyAccessBuilder.Session(access, new SessionId(new GroupId(batch.SessionGroup), batch.SessionIndex));
             access.Keyspace = ranges.KeyspaceOf(keyspace, batch.Route);
@@ -134,6 +134,11 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges, QueriedPrefixes
                 else if (each.Transaction is { } transaction) keys.Transaction(transaction);
                 else access.Scope = Scope.Denied;
             }
+
+            // The outcome shows whether the routing key is in the range of the writes, so it needs a permission too.
+            var isWritten = access.Keys.Exists(key => key.Keyspace == access.Keyspace && key.End is null
+                && key.Key.Span.SequenceEqual(routingKey.Span));
+            if (!isWritten) In(keyspace, batch.Route).Put(routingKey.Memory);
         }
 
         void Index(string operation, KeyPermissions rights, IndexName? index) =>

@@ -65,8 +65,11 @@ public sealed class HiddenRoutingTests(UserCluster cluster) : IClassFixture<User
                 new WatchRequest { Create = new() { WatchId = 1, Keyspace = "mail", Start = key } });
             var inverted = await AnyCall.MakeAsync(node, "Kv/Scan",
                 new ScanRequest { Keyspace = "mail", Start = key, End = ByteString.CopyFromUtf8("bob/") });
+            var put = new Operation { Put = new() { Key = ByteString.CopyFromUtf8("bob/a") } };
+            var routed = await AnyCall.MakeAsync(node, "Kv/WriteInOrder",
+                new WriteInOrderRequest { Keyspace = "mail", Key = key, Batch = new() { Operations = { put } } });
 
-            Assert.Equal(ErrorCode.PermissionDenied, inverted.Code);
+            Assert.Equal((ErrorCode.PermissionDenied, ErrorCode.PermissionDenied), (inverted.Code, routed.Code));
             var leaseGroup = new StateMachine.Leases.LeaseId(lease.Lease).Owner;
             return $"{history.Header.RangeId} {session.SessionGroup} {leaseGroup} {watch.Text}";
         }
