@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text;
 using Google.Protobuf;
 using KvStore.Node;
@@ -10,6 +11,7 @@ using KvStore.Server.Session;
 using KvStore.Shared.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Users;
+using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
 namespace KvStore.Server.Guards;
 
@@ -22,6 +24,12 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     /// which the SDK never sends, is refused as a whole.
     /// </summary>
     private const int FilteredOperationsMax = 1 << 17;
+
+    /// <summary>
+    /// A user's outdated <see cref="HiddenBounds"/> can send a write to the wrong range, which would call it malformed.
+    /// </summary>
+    private static readonly NodeError Misrouted = new(NodeErrorCode.EpochNotMatch,
+        "route: the range does not contain all keys of the batch; refresh the cluster map");
 
     /// <summary>The access request of the batch or operation that was checked last.</summary>
     private readonly AccessRequest _access = new(RawMessages.Session.FullName, Scope.Keys);
@@ -67,17 +75,19 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         _access.Keys.Clear();
         (_access.Scope, _access.SessionUser, _access.Keyspace) = (Scope.Keys, null, null);
         (_access.Operations, _access.Bytes) = (header.Count, batch.Length);
+        var isMisrouted = false;
         try
         {
-            var keys = new KeyAccessBuilder(_access, ranges.KeyspaceOf(ranges.Find(header.Range, header.Epoch)));
-            if (header.HasWrites) AddWrites(keys, batch);
+            var range = ranges.Find(header.Range, header.Epoch);
+            var keys = new KeyAccessBuilder(_access, ranges.KeyspaceOf(range));
+            if (header.HasWrites) AddWrites(keys, batch, range.Keys, out isMisrouted);
             else AddReads(keys, batch, header);
         }
         catch (Exception e) when (e is NodeException or InvalidProtocolBufferException)
         {
             return SessionReads.ErrorOf(e);
         }
-        return gate.Check(caller, _access);
+        return gate.Check(caller, _access) ?? (isMisrouted && gate.ViewOf(caller).IsOfUser ? Misrouted : null);
     }
 
     /// <summary>
@@ -114,8 +124,9 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         }
     }
 
-    private void AddWrites(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch)
+    private void AddWrites(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch, KeyBounds range, out bool isMisrouted)
     {
+        isMisrouted = false;
         var view = RangeCommandsView.Read(batch.Span);
         KeyAccessBuilder.Session(_access, view.Session);
         foreach (var command in view.Commands)
@@ -123,6 +134,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
             if (command.Fence.IsPresent)
                 KeyAccessBuilder.Lock(_access, KeyPermissions.Write, Encoding.UTF8.GetString(command.Fence.Lock));
             var key = PartOf(batch, command.Key);
+            var earlierKeys = _access.Keys.Count;
             switch (command.Kind)
             {
                 case CommandKind.Put: keys.Put(key); break;
@@ -138,7 +150,19 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                 case CommandKind.None: break; // Validation rejects such a batch later.
                 default: _access.Scope = Scope.Denied; break;
             }
+            isMisrouted |= IsOutside(range, CollectionsMarshal.AsSpan(_access.Keys)[earlierKeys..], command.Kind);
         }
+    }
+
+    /// <summary>A transaction may have further keys in other ranges, and so may a load after its first key.</summary>
+    private static bool IsOutside(KeyBounds range, ReadOnlySpan<KeyAccess> keys, CommandKind kind)
+    {
+        // Validation reports a missing key.
+        if (keys.IsEmpty || (keys[0].Key.IsEmpty && keys[0].End is null)) return false;
+
+        foreach (ref readonly var key in kind == CommandKind.Transaction ? keys : keys[..1])
+            if (range.Contains(key.Key.Span)) return false;
+        return true;
     }
 
     private void AddReads(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch, in BatchHeader header)

@@ -8,7 +8,7 @@ namespace KvStore.Server.Tests.Access.Disclosure;
 /// <summary>The SDK routes by a map with placeholders as bounds, also when its user's permissions grow.</summary>
 public sealed class HiddenRoutingTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
-    private static readonly string[] Tenants = ["ann/", "bob/", "cy/", "dee/", "eve/", "fay/"];
+    private static readonly string[] Tenants = ["ann/", "bob/", "cy/", "dee/", "eve/", "fay/", "gus/"];
     private static readonly string[] Names = ["a", "m", "z"];
 
     [Fact]
@@ -28,6 +28,8 @@ public sealed class HiddenRoutingTests(UserCluster cluster) : IClassFixture<User
         // Each kind of call is the first to meet an outdated map.
         await GrantAsync("fay/");
         await shop.PutAsync("fay/a", "1");
+        await GrantAsync("gus/");
+        await shop.RunAsync(async transaction => await transaction.AddAsync("gus/a"));
         await GrantAsync("ann/");
         Assert.NotNull(await shop.GetAsync("ann/a"));
         await GrantAsync("cy/");

@@ -55,8 +55,8 @@ public sealed class EtcdRootTests : IAsyncLifetime
             await client.PutAsync("key", "value");
         }
 
-        await byPassword.Users.InitializeAsync("root", "root-pw");
-        Assert.Equal("root", (await byPassword.Users.WhoAmIAsync())?.Name);
+        await byPassword.Users.InitializeAsync("root");
+        Assert.Equal("root", (await _cluster.Root.Users.WhoAmIAsync())?.Name);
 
         KvClient SignIn(string name, string password) =>
             _cluster.Connect(shared, options => (options.User, options.Password) = (name, password));
