@@ -63,6 +63,8 @@ public sealed class DeletedWalFilesTests
         using var cluster = SingleNode(seed: 1);
         var machine = cluster.Nodes[0];
         var node = machine.Node;
+        // The checkpoint of the first cluster map would fail before the check does.
+        cluster.RunFor(TimeSpan.FromSeconds(3));
 
         machine.Disk.DeleteDirectory(Data);
         cluster.RunUntil(() => node.Failure is not null, TimeSpan.FromSeconds(3));

@@ -72,7 +72,7 @@ public sealed class MixedTimeoutTests : IDisposable
     [Fact]
     public void Before_the_upgrade_voters_promise_only_what_an_earlier_release_honours()
     {
-        _cluster.Configure = options => options with { FirstClusterVersionMax = 7 };
+        _cluster.Configure = options => options with { FirstClusterVersionMax = 7, LeaseReads = true };
         Start(voters: Raised);
         Assert.True(ReadsAlone());
 

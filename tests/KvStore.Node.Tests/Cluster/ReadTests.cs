@@ -124,7 +124,7 @@ public class ReadTests
                     default,
                     failure, static (OwnedRange _, Exception failure) => ValueTask.FromException<int>(failure),
                     default);
-            read.GetAwaiter().GetResult();
+            cluster.Run(read);
         }
     }
 

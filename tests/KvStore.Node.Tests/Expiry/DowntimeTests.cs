@@ -56,7 +56,9 @@ public sealed class DowntimeTests
         var range = cluster.RangeOf(Dead);
 
         Interrupt(cluster);
-        cluster.Run(cluster.Propose(cluster.WaitForLeaderOf(range.Group), range, VirtualBatch.Increment(Dead, 0)));
+        var leader = cluster.WaitForLeaderOf(range.Group);
+        cluster.RunUntil(() => leader.Node.Reads.Applied(range.Group).Find(range.Id) is not null, Outage);
+        cluster.Run(cluster.Propose(leader, range, VirtualBatch.Increment(Dead, 0)));
 
         Assert.Equal("1", cluster.Get(Dead));
     }

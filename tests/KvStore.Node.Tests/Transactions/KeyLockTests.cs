@@ -260,7 +260,9 @@ public class KeyLockTests
         using var cluster = new TransactionCluster(37);
         var (world, began) = (cluster.World, cluster.World.Clock.Now);
         world.Run(cluster.Reserve(cluster.A, cluster.B));
-        Assert.True(cluster.Read(cluster.B).IsCompletedSuccessfully);
+        var read = cluster.Read(cluster.B);
+        world.RunFor(TimeSpan.FromMilliseconds(50));
+        Assert.True(read.IsCompletedSuccessfully);
         Assert.Equal(CommandStatus.Ok, world.Put(cluster.B, "1").Status);
         Assert.InRange(world.Clock.Now - began, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.2));
     }
