@@ -187,7 +187,8 @@ def test_a_write_is_not_repeated_after_a_long_pause(clock: list[float]) -> None:
 def test_a_lock_is_lost_when_the_machine_was_suspended(kv: kvstore.Client, name: str) -> None:
     read = time.clock_gettime
     # The error of the lost lock must not replace the one that leaves its block.
-    with pytest.raises(KvError, match=r"^LEASE_LOST: Lease .* event loop was blocked"), kv.lock(name, ttl=600) as lock:
+    lost = r"^LEASE_LOST: Lease .* event loop was blocked"
+    with pytest.raises(KvError, match=lost), kv.lock(name, ttl=600) as lock:  # noqa: PT012
         with mock.patch("time.clock_gettime", lambda clock: read(clock) + 571 * (clock == time.CLOCK_BOOTTIME)):
             assert lock.lost
         lock.raise_if_lost()

@@ -7,7 +7,7 @@ public sealed class WriteListTests(HttpCluster cluster) : IClassFixture<HttpClus
     public async Task Writes_apply_in_order_with_separate_results_through_any_node()
     {
         const string body = """
-            {"writes":[{"put":{"value":"1"}},{"update":{"increment":5,"max":3}},{"update":{"increment":2}},
+            {"writes":[{"put":{"value":"1"}},{"update":{"increment":"5","max":"3"}},{"update":{"increment":"2"}},
             {"delete":{}},{"put":{"value":"last","ttlMs":600000}}]}
             """;
         var (one, two) = await cluster.CreateKeyspaceAsync("lists");
