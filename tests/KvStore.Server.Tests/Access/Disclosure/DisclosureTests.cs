@@ -47,7 +47,7 @@ public sealed class DisclosureTests
 
         string[] apis = hasOwnUsers ? ["console", "etcd", "gateway", "grpc", "http"] : ["etcd", "gateway"];
         Assert.Equal(apis, _apisWithData.Keys.Order());
-        var unreached = targets.Where(target => !_reached.ContainsKey(target)).ToList();
+        var unreached = targets.Where(target => !target.SignsIn && !_reached.ContainsKey(target)).ToList();
         Assert.True(unreached.Count == 0 || !hasOwnUsers,
             $"All requests were invalid, so extend {nameof(RequestValues)} for:\n{string.Join('\n', unreached)}");
     }
@@ -57,12 +57,14 @@ public sealed class DisclosureTests
         var visits = from target in targets
                      from visitor in scene.Visitors
                      where !(visitor.OnlyReads && target.Writes)
+                     where !target.SignsIn || visitor == scene.Visitors[0]
                      select (Target: target, Visitor: visitor, Random: new Random(random.Next()));
         return Parallel.ForEachAsync(visits.ToList(), new ParallelOptions { MaxDegreeOfParallelism = 16 },
             async (visit, _) =>
             {
                 var (target, visitor, own) = visit;
-                for (var sample = 0; sample < samples || (sample < AttemptsMax && NeedsMore(target, visitor)); sample++)
+                var wanted = target.SignsIn ? samples / 3 : samples;
+                for (var sample = 0; sample < wanted || (sample < AttemptsMax && NeedsMore(target, visitor)); sample++)
                     Note(target, visitor, await target.CallAsync(visitor, new RequestValues(scene, own, sample)));
             });
     }

@@ -115,6 +115,7 @@ internal sealed class MarkedCluster : IAsyncDisposable
         {
             var keys = Cluster.Root.Keyspace(keyspace);
             await keys.PutAsync($"{tenant}/plain", ValueOf(tenant));
+            if (tenant == OwnTenant) await keys.PutAsync($"{tenant}/second-page", ValueOf(tenant));
             if (!IsSecret(tenant)) continue;
 
             var lease = new KvLeaseId(keyspace == "etcd" ? ofEtcd : native);

@@ -1,5 +1,7 @@
 using System.Globalization;
+using Google.Protobuf;
 using KvStore.Protocol.V1;
+using KvStore.Server.Http.Endpoints;
 
 namespace KvStore.Server.Tests.Access.Disclosure;
 
@@ -13,7 +15,7 @@ internal sealed class RequestValues
     [
         "keyspace", "key", "name", "prefix", "start", "end", "rangeend", "index", "definition", "fields", "pointer",
         "batches", "operations", "success", "then", "puts", "intervals", "snapshot", "leader", "watchid", "user",
-        "role", "permissions", "perm", "password", "leases",
+        "role", "permissions", "perm", "password", "leases", "batch", "limit",
     ];
 
     private readonly MarkedCluster _scene;
@@ -67,6 +69,8 @@ internal sealed class RequestValues
         "user" => Pick(MarkedCluster.VisitorNames),
         "role" or "roles" => Pick("root", "admin", Pick(MarkedCluster.VisitorNames)),
         "password" => UserCluster.Password,
+        "lease" => Number("lease").ToString("x", CultureInfo.InvariantCulture),
+        "receipt" => ForgeReceipt(),
         "pointer" => "/v",
         "cron" => "0 0 1 1 *",
         "timezone" => "UTC",
@@ -86,6 +90,13 @@ internal sealed class RequestValues
 
     private static string Normalize(string field) =>
         field.Replace("_", "", StringComparison.Ordinal).ToLowerInvariant();
+
+    private string ForgeReceipt()
+    {
+        var key = $"{Pick("queue", "scheduler")}/{_tenant}/jobs/1";
+        var fence = new Fence { Lock = key, Token = Number("token") };
+        return new JobReceipt("1", ByteString.CopyFromUtf8(key), Attempt: 1, fence, Number("lease")).ToText();
+    }
 
     private T Usually<T>(T usual, params T[] others) => _isPlain || _random.Next(2) == 0 ? usual : Pick(others);
 }

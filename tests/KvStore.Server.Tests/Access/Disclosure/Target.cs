@@ -15,6 +15,9 @@ namespace KvStore.Server.Tests.Access.Disclosure;
 /// <summary>A method or route of some API, with the generator of its requests.</summary>
 internal sealed record Target(string Api, string Name, bool Writes, Func<Visitor, RequestValues, Task<Reply>> CallAsync)
 {
+    /// <summary>Whether every call computes a password hash, which is too slow for many requests.</summary>
+    public bool SignsIn => Name.Split('/')[^1] is "SignIn" or "sign-in" or "tokens" or "Authenticate" or "authenticate";
+
     /// <summary>
     /// Returns all that the nodes serve. Peer frames are covered too, because each group is on only one of the nodes.
     /// </summary>
