@@ -72,7 +72,7 @@ public sealed class SnapshotIterationTests(SingleNode node) : IClassFixture<Sing
 
     [Theory]
     [MemberData(nameof(Readers))]
-    public async Task An_iteration_survives_the_merge_of_unchanged_ranges(Reader reader)
+    public async Task An_iteration_survives_the_move_and_merge_of_unchanged_ranges(Reader reader)
     {
         await SplitAsync("a/4");
         await Data.PutAsync("z", "raises the revision of the upper range");
@@ -82,8 +82,7 @@ public sealed class SnapshotIterationTests(SingleNode node) : IClassFixture<Sing
         {
             read.Add(key);
             if (read.Count > 1) continue;
-            var ranges = (await _client.Cluster.MapAsync()).Ranges.Where(range => range.Keyspace == _keyspace).ToList();
-            await _client.Cluster.MergeRangesAsync(ranges[0].Id, ranges[1].Id, KvMergeMode.DiscardHistory);
+            await MergeAsync();
         }
 
         Assert.Equal(Keys, read);
@@ -254,6 +253,18 @@ public sealed class SnapshotIterationTests(SingleNode node) : IClassFixture<Sing
 
     private async Task SplitAsync(string key) =>
         await _client.Cluster.SplitRangeAsync(key, new KvSplitOptions { Keyspace = _keyspace });
+
+    private async Task MergeAsync()
+    {
+        var split = await RangesAsync();
+        if (split[0].Group != split[1].Group) await _client.Cluster.MoveRangeAsync(split[1].Id, split[0].Group);
+
+        var moved = await RangesAsync();
+        await _client.Cluster.MergeRangesAsync(moved[0].Id, moved[1].Id, KvMergeMode.DiscardHistory);
+
+        async Task<List<KvRangePlace>> RangesAsync() =>
+            [.. (await _client.Cluster.MapAsync()).Ranges.Where(range => range.Keyspace == _keyspace)];
+    }
 
     /// <summary>Reads the records in pages of two.</summary>
     private IAsyncEnumerable<(string Key, string Value)> ReadAsync(Reader reader, KvScanOrder order)
