@@ -229,8 +229,8 @@ describe("a cluster without users", () => {
       assert.equal(await page.getByLabel("Value").inputValue(), "unsaved");
       assert.equal(await page.getByLabel("Keyspace").inputValue(), "default");
     }
-    const [question] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
-    await question.dismiss();
+    const dismissed = page.waitForEvent("dialog").then(question => question.dismiss());
+    await Promise.all([dismissed, page.evaluate(() => location.reload())]);
 
     await page.getByRole("link", { name: "b", exact: true }).click();
     await answer(page, "Discard");
