@@ -29,7 +29,8 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         _client = await _nodes[0].ConnectAsync();
         foreach (var name in (string[])["orders", "cache", "tmp"])
         {
-            await _client.Keyspaces.CreateAsync(name);
+            // Own locks would raise the format above that of a partial backup.
+            await _client.Keyspaces.CreateAsync(name, new() { OwnLocks = false });
             await _client.Keyspace(name).PutAsync("a", name);
         }
         await RunAsync("keyspace place cache --replicas 1 --leader-region r3 --wait");
