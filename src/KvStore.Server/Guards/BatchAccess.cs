@@ -26,7 +26,8 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     private const int FilteredOperationsMax = 1 << 17;
 
     /// <summary>
-    /// A user's outdated <see cref="HiddenBounds"/> can send a write to the wrong range, which would call it malformed.
+    /// A user's outdated <see cref="HiddenBounds"/> can send a key to the wrong range. The range's own errors would not
+    /// make the client reload its map.
     /// </summary>
     private static readonly NodeError Misrouted = new(NodeErrorCode.EpochNotMatch,
         "route: the range does not contain all keys of the batch; refresh the cluster map");
@@ -81,7 +82,11 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
             var range = ranges.Find(header.Range, header.Epoch);
             var keys = new KeyAccessBuilder(_access, ranges.KeyspaceOf(range));
             if (header.HasWrites) AddWrites(keys, batch, range.Keys, out isMisrouted);
-            else AddReads(keys, batch, header);
+            else
+            {
+                AddReads(keys, batch, header);
+                isMisrouted = HasGetOutside(range.Keys);
+            }
         }
         catch (Exception e) when (e is NodeException or InvalidProtocolBufferException)
         {
@@ -163,6 +168,13 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         foreach (ref readonly var key in kind == CommandKind.Transaction ? keys : keys[..1])
             if (range.Contains(key.Key.Span)) return false;
         return true;
+    }
+
+    private bool HasGetOutside(KeyBounds range)
+    {
+        foreach (ref readonly var key in CollectionsMarshal.AsSpan(_access.Keys))
+            if (key.End is null && !key.Key.IsEmpty && !range.Contains(key.Key.Span)) return true;
+        return false;
     }
 
     private void AddReads(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch, in BatchHeader header)

@@ -93,7 +93,10 @@ internal sealed record Target(string Api, string Name, bool Writes, Func<Visitor
             var (name, place) = ((string)parameter["name"]!, (string?)parameter["in"]);
             var generated = GeneratedMessages.Of(parameter["schema"]!, name, values);
             var text = Uri.EscapeDataString($"{(generated is JsonArray list ? list[0] : generated)}");
-            if (place == "path") path = path.Replace($"{{{name}}}", text, StringComparison.Ordinal);
+
+            // The web server resets a request whose path has a zero byte.
+            var segment = text == "%00" ? "%01" : text;
+            if (place == "path") path = path.Replace($"{{{name}}}", segment, StringComparison.Ordinal);
             else if (place == "query" && IsIncluded(name)) query.Add($"{name}={text}");
         }
         if (query.Count > 0) path += $"?{string.Join('&', query)}";
