@@ -153,7 +153,8 @@ def test_batches_stay_within_the_limits_of_the_route(seed: int) -> None:
     async def test(scene: Scene) -> None:
         generator = random.Random(seed)
         sizes = [generator.randrange((100, 11_000, 20_000)[seed]) for _ in range(150)]
-        calls = [scene.kv.update("key", kvstore.update.merge_patch({"a": "x" * size})) for size in sizes]
+        patches = [kvstore.update.merge_patch({"a": "x" * size}) for size in sizes]
+        calls = [scene.kv.update(f"key{number}", patch) for number, patch in enumerate(patches)]
         results = asyncio.gather(*calls)
         batches = [exchange.request for exchange in await scene.answer(150) if exchange.request.items]
         await results

@@ -164,7 +164,7 @@ test.for<[string, Handler, boolean]>([
   const relay = await Relay.start();
   const kv = relay.connect();
   [relay.onBatch, relay.onSingle] = [handler, refuse(403, "PERMISSION_DENIED")];
-  const calls = [kv.delete("alone"), kv.delete("batched"), kv.get("batched")];
+  const calls = [kv.delete("alone"), kv.delete("batched"), kv.get("read")];
   expect(await Promise.all(calls.map(call => call.catch((error: unknown) => error))))
     .toMatchObject([false, outcomeUnknown, false].map(each => ({ code: "PERMISSION_DENIED", outcomeUnknown: each })));
 });
