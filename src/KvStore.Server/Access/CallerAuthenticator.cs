@@ -73,7 +73,7 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
             return await ByTokenAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
         if (mode != SecurityMode.Users) return caller;
 
-        if (ConsoleSession.Unseal(token, gate.LastUsers) is not var (session, inner))
+        if (!request.AcceptsCookie || ConsoleSession.Unseal(token, gate.LastUsers) is not var (session, inner))
             return await ByTokenAsync(token, caller.Address, request.Aborted).ConfigureAwait(false);
         var signedIn = await ByTokenAsync(inner, caller.Address, request.Aborted).ConfigureAwait(false);
         return signedIn with { Session = session };

@@ -145,6 +145,7 @@ internal sealed class NestedCallInvoker(NestedCalls handlers, IncomingRequest ou
         public NestedRequest(IncomingRequest origin, Metadata? headers, CancellationToken aborted)
         {
             (_headers, Aborted, Caller, Token, Memory) = (headers, aborted, origin.Caller, origin.Token, origin.Memory);
+            AcceptsCookie = origin.AcceptsCookie;
             (RemoteAddress, Certificate, HasTls) = (origin.RemoteAddress, origin.Certificate, origin.HasTls);
             (IsHttps, Host, Failures) = (origin.IsHttps, origin.Host, origin.Failures);
             LocalPort = origin.LocalPort;

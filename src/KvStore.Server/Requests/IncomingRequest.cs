@@ -37,6 +37,12 @@ internal abstract class IncomingRequest
     /// <summary>The bearer token with which the caller of a native method has signed in, or null.</summary>
     public string? Token { get; set; }
 
+    /// <summary>
+    /// Whether <see cref="Token"/> may be the cookie of the web console. No other API accepts it, because a relayed
+    /// stream is authorized only by the receiving node, which does not learn the session and would miss its sign-out.
+    /// </summary>
+    public bool AcceptsCookie { get; set; }
+
     /// <summary>The timestamp at which the time limit of a route began, or null.</summary>
     public long? LimitBegan { get; set; }
 

@@ -135,7 +135,10 @@ internal sealed class ConsoleEndpoints
         ConsolePolicy.CheckOrigin(http.Request);
         if (!_routes.TryGetValue(name, out var route))
             throw new ConsoleRefusedException(StatusCodes.Status404NotFound, "The console has no such call.");
-        HttpExchange.Of(http).Token = _sessions.TokenOf(http);
+
+        var exchange = HttpExchange.Of(http);
+        exchange.Token = _sessions.TokenOf(http);
+        exchange.AcceptsCookie = true;
         return route(http);
     }
 

@@ -48,6 +48,20 @@ public sealed class SignOutTests(UserCluster cluster) : IClassFixture<UserCluste
     }
 
     [Fact]
+    public async Task The_cookie_is_no_bearer_token()
+    {
+        var cookie = await AddAndSignInAsync("eve");
+        var url = $"https://{cluster.Homes[0].Options.ClientAddress}/v1/keyspaces/default/keys?prefix=app/";
+        using var request = new HttpRequestMessage(HttpMethod.Get, url);
+        request.Headers.Authorization = new("Bearer", cookie.Split('=', 2)[1]);
+
+        using var response = await cluster.Http(certificate: null).SendAsync(request);
+
+        Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
+        await AssertEveryNodeAsync(HttpStatusCode.OK, cookie);
+    }
+
+    [Fact]
     public async Task A_session_expires_with_its_token()
     {
         var cookie = await AddAndSignInAsync("dee");
