@@ -22,7 +22,7 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
     private readonly CancellationTokenSource _stop = new();
     private KvBackupStore _store = null!;
     private KvClient _primary = null!, _standby = null!;
-    private Task _running = Task.CompletedTask;
+    private Task _running = Task.FromCanceled(new CancellationToken(canceled: true));
 
     public async Task InitializeAsync()
     {
@@ -148,6 +148,18 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
         await Patiently.UntilAsync(async () => await _standby.GetAsync("later", TwoSites.Stale) is not null,
             "the write arrives");
         await StopAsync();
+    }
+
+    [Fact]
+    public async Task The_backup_user_of_the_chart_can_close_a_replaced_primary()
+    {
+        await ChartUsers.CreateAsync(_primary, default);
+        await using var backup = Connect(_first, _authority.ClientOptions(_authority.MakeClient("backup")));
+
+        await new KvStandby(backup).CloseReplacedAsync("0123456789abcdef");
+
+        var refusal = await Assert.ThrowsAnyAsync<KvException>(async () => await _primary.PutAsync("a", "1"));
+        Assert.Equal(KvErrorReason.Standby, refusal.Reason);
     }
 
     [Fact]
