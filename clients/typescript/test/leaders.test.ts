@@ -104,7 +104,7 @@ test("writes that leave a failed leader keep their slots", async () => {
   const [held, before] = [[] as ServerResponse[], nodes.attempts.length];
   const isFull = new Promise(resolve => nodes.failures.push(
     response => held.push(response) === 256 && resolve(undefined), refusal(503, "UNAVAILABLE")));
-  const writes = Promise.allSettled(Array.from({ length: 300 }, () => nodes.kv.delete("key")));
+  const writes = Promise.allSettled(Array.from({ length: 300 }, (_, number) => nodes.kv.delete(`key${number}`)));
   await isFull;
   expect(new Set(nodes.attempts.slice(before).map(([, write]) => write)).size).toBe(256);
   await nodes.kv.close();
