@@ -54,8 +54,8 @@ def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
             assert kv.edit_record(key, codec, items, 5) is True
             assert (kv.get(key)[: len(kept) + 1], parse(kv.get(key))["lines"]) == ("{" + kept, lines), codec
         assert kv.ttl_of(key)
-        assert "'note'" in error_of(kv.edit_record, key, codec, ["c"], 5).message, codec
         kv.put(key, json.dumps({"lines": [second, first]}))
+        assert "'note'" in error_of(kv.edit_record, key, codec, ["c"], 5).message, codec
         kv.edit_record(key, codec, ["a"], 5)
         assert parse(kv.get(key)) == {"lines": [first]}, codec
         kv.put(key, '{"lines":[]}', lease=stage.rival.lease(codec))
