@@ -76,8 +76,8 @@ def _require_no_other_attributes(value: Any, style: Style, path: str) -> None:
     for name in others:
         if getattr(copy, name, dataclasses.MISSING) != getattr(value, name):
             raise ValueError(
-                f"{path}.{name} would be lost, because it is not a field of {model.__name__}. Annotate it with a type, "
-                f"or start its name with an underscore. {_UPGRADE_HINT}"
+                f"{path}.{name} would be lost, because it is not a field of {type(value).__name__}. Annotate it with "
+                f"a type, or start its name with an underscore. {_UPGRADE_HINT}"
             )
 
 
