@@ -70,6 +70,7 @@ internal sealed class RequestValues
         "role" or "roles" => Pick("root", "admin", Pick(MarkedCluster.VisitorNames)),
         "password" => UserCluster.Password,
         "lease" => Number("lease").ToString("x", CultureInfo.InvariantCulture),
+        "id" => Pick("1", "job"),
         "receipt" => ForgeReceipt(),
         "pointer" => "/v",
         "cron" => "0 0 1 1 *",
