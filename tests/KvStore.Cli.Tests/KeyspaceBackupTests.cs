@@ -96,10 +96,12 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
     [Trait("Category", "Long")]
     public async Task One_log_follows_creations_and_drops_and_restores_each_keyspace_of_a_name()
     {
+        // Own locks would raise the format of every manifest.
+        var sharing = new KvKeyspaceOptions { OwnLocks = false };
         using var store = new KvBackupStore(_home);
         await using var backupClient = _source.CreateClient();
         DateTimeOffset first = default, second = default, none = default;
-        await CreateAsync("orders", "first");
+        await CreateAsync("orders", "first", sharing);
         await WhileSavingAsync(async () =>
         {
             await Client.Keyspace("orders").PutAsync("logged", "logged");
@@ -112,7 +114,7 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
             await Client.Keyspace("orders").Indexes.DropAsync("json/", "logged");
             await Client.Keyspaces.DropAsync("orders");
         });
-        await CreateAsync("orders", "second");
+        await CreateAsync("orders", "second", sharing);
         await Client.Cluster.SplitRangeAsync("t", new KvSplitOptions { Keyspace = "orders" });
         await Client.Keyspace("orders").PutAsync("x", "x");
         await WhileSavingAsync(async () =>
@@ -386,9 +388,9 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         return at;
     }
 
-    private async Task CreateAsync(string keyspace, string key)
+    private async Task CreateAsync(string keyspace, string key, KvKeyspaceOptions? options = null)
     {
-        await Client.Keyspaces.CreateAsync(keyspace);
+        await Client.Keyspaces.CreateAsync(keyspace, options);
         await Client.Keyspace(keyspace).PutAsync(key, key);
     }
 

@@ -42,6 +42,9 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
             await run.Cluster.DelayAsync(Slack);
             var tokens = await WriteAsync(client);
             var restart = await InterruptAsync(client.Random);
+
+            // The final healing restarts single nodes. Without the third clock, two that disagree count no downtime.
+            if (client.IsOver) return;
             foreach (var token in tokens) await CheckAsync(client, token, restart);
         }
     }
@@ -88,7 +91,7 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
         var consistency = client.Random.Chance(50) ? ReadConsistency.Linearizable : ReadConsistency.Follower;
         if (await client.ReadAsync(token.Key, consistency) is not { } answer) return;
 
-        var isDead = token.Latest + Slack < restart;
+        var isDead = !client.IsOver && token.Latest + Slack < restart;
         if (isDead) run.Count("keys that expired during downtime");
         if (isDead && answer.Value is not null)
             run.Findings.Report(Name, $"{token.Key} was read, although it had expired before the restart");
