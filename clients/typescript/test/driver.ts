@@ -7,6 +7,7 @@ import {
   type Entry, type IndexField, type IndexFilter, type Job, type Leader, type Leadership, type Lease, type Lock,
   type ReadOptions, type TupleElement, type Update, type Watch,
 } from "@kvstore/client";
+import { defaultCommands } from "./defaults.js";
 import { iteratorCommands } from "./iterators.js";
 import { openTransactionCommands } from "./open-transactions.js";
 
@@ -427,6 +428,7 @@ function newCommands() {
     ...dataCommands(client),
     ...indexCommands(client),
     ...iteratorCommands(client),
+    ...defaultCommands(client),
     ...recordCommands(client),
     ...coordinationCommands(client, held),
     ...jobCommands(client, held),

@@ -13,10 +13,10 @@ from typing import Any
 import kvstore
 
 from .calling import run_blocking
-from .open_transactions import OpenTransactionCommands
+from .defaults import DefaultCommands
 
 IS_BLOCKING = sys.argv[1] == "blocking"
-clients = defaultdict[str, OpenTransactionCommands](lambda: OpenTransactionCommands(IS_BLOCKING))
+clients = defaultdict[str, DefaultCommands](lambda: DefaultCommands(IS_BLOCKING))
 output = threading.Lock()
 
 
@@ -31,7 +31,7 @@ def describe(error: BaseException) -> dict[str, object]:
     return {"code": "UNEXPECTED", "message": "".join(traceback.format_exception(error))}
 
 
-async def answer(commands: OpenTransactionCommands, request: dict[str, Any]) -> None:
+async def answer(commands: DefaultCommands, request: dict[str, Any]) -> None:
     try:
         reply = {"result": await getattr(commands, request["command"])(*request["args"], **request["options"])}
     except (Exception, asyncio.CancelledError) as error:

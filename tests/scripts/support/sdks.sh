@@ -56,11 +56,11 @@ install_sdks() {
   ln -s "$node_tools" "$directory/node_modules"
   export PYTHONPATH=$PWD/site KVCTL=$kvctl
 
-  cp -r "$root"/clients/typescript/test/{driver,iterators,open-transactions}.ts "$root"/tests/clients/* .
+  cp -r "$root"/clients/typescript/test/{defaults,driver,iterators,open-transactions}.ts "$root"/tests/clients/* .
 }
 
 compile_unchecked() { "$node_tools/.bin/tsc" --noCheck --noResolve --lib es5 --typeRoots none --target es2022 --module nodenext "$@"; }
-compile_driver_unchecked() { compile_unchecked driver.ts iterators.ts open-transactions.ts; }
+compile_driver_unchecked() { compile_unchecked defaults.ts driver.ts iterators.ts open-transactions.ts; }
 compile_typescript() { "$node_tools/.bin/tsc" --strict --skipLibCheck --target es2022 --module nodenext --types node "$@"; }
 check_python_types() { mypy --config-file "$root/clients/python/pyproject.toml" --no-error-summary "$@"; }
 
