@@ -77,7 +77,8 @@ class Transaction(JsonReader):
         stored: dict[bytes, Entry | None] = {}
         # Each buffered write can hide one stored entry.
         needed = None if limit is None else limit + len(written)
-        query = self._transport.prefix.range_query(keys) | {"reverse": reverse}
+        # The commit validates each range, so the pages need no snapshot, which could lock the keys.
+        query = self._transport.prefix.range_query(keys) | {"reverse": reverse, "snapshot": "range"}
         async for page in read_pages(self._transport, query, needed, snapshot=False):
             self._conditions.append({"unchanged": page["readToken"]})
             items = (read_entry(self._transport, item) for item in page["items"])
