@@ -74,6 +74,17 @@ public sealed class KvCluster : IKvCluster
         _direct.StatusAsync(endpoint, cancellationToken);
 
     /// <summary>
+    /// Returns the status of any node that responds. It also works through a load balancer or a forwarded port, where
+    /// the nodes' own addresses may be unreachable.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public async Task<KvNodeStatus> StatusOfAnyNodeAsync(CancellationToken cancellationToken = default) =>
+        KvNodeStatus.From(await _calls.RepeatAsync(null, "node status", 0, _client.Options.Timeout,
+            static (node, options) => new Protocol.V1.Cluster.ClusterClient(node).StatusAsync(new(), options)
+                .ResponseAsync,
+            cancellationToken, outcomeOfLostAnswer: KvOutcome.NotApplied).ConfigureAwait(false));
+
+    /// <summary>
     /// Streams a consistent snapshot of a range in key order, for backups. The total duration is not limited. Any
     /// replica can serve the stream, which resumes on another replica after a failure. The serving node keeps
     /// overwritten values in memory until the read completes.

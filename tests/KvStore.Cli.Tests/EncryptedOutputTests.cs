@@ -84,6 +84,18 @@ public sealed partial class EncryptedOutputTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_unencrypted_cluster_is_backed_up_through_a_forwarded_port()
+    {
+        var forwarded = _new.Options.ClientAddress;
+        _new.Options = _new.Options with { ClientListenAddress = forwarded, ClientAddress = _new.SpareAddress };
+        await _new.InitializeAsync();
+
+        var run = await CliRun.OfAsync(["backup", "create", Backups, "--timeout", "60s"], forwarded);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+    }
+
+    [Fact]
     public async Task The_master_key_opens_the_backup_and_the_report_of_a_salvage()
     {
         await using var client = await _node.ConnectAsync();

@@ -22,7 +22,7 @@ internal sealed class BackgroundBackups : IAsyncDisposable
     public BackgroundBackups(WorkloadContext site)
     {
         _site = site;
-        _store = new KvBackupStore(Directory.CreateDirectory(ContinuousLocation).FullName);
+        _store = Open(Directory.CreateDirectory(ContinuousLocation).FullName);
         _continuous = Task.Run(RunContinuousAsync);
         _full = new Lazy<Task>(() => Task.Run(TakeFullBackupsAsync));
     }
@@ -104,7 +104,7 @@ internal sealed class BackgroundBackups : IAsyncDisposable
         for (var number = 1; !_stop.IsCancellationRequested; number++)
         {
             var location = Path.Combine(_site.Directory, "backups", $"full-{number}");
-            using var store = new KvBackupStore(location);
+            using var store = Open(location);
             var from = _site.Recorder.Now;
             if (!await TryAsync(client => store.CreateBackupAsync(client, null, _stop.Token), _stop.Token))
                 continue;
@@ -134,4 +134,7 @@ internal sealed class BackgroundBackups : IAsyncDisposable
             return false;
         }
     }
+
+    /// <summary>Opens a location without a key, also if a nemesis encrypts the nodes.</summary>
+    private static KvBackupStore Open(string location) => new(location, new() { AllowPlaintext = true });
 }

@@ -50,7 +50,12 @@ internal sealed class PlaintextGuard(IKvClient client, IBackupStorage storage, T
         var nodes = map.Nodes.Where(node => node.State is not (KvNodeState.Expected or KvNodeState.Lost));
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var requests = nodes.Select(AskAsync).ToList();
+        var requests = nodes.Select(node => AwaitAsync(client.Cluster.StatusAsync(node.ClientAddress, limit.Token)))
+            .ToList();
+
+        // Behind a load balancer or a forwarded port, the addresses in the map may be unreachable.
+        if (client.Cluster is KvCluster cluster) requests.Add(AwaitAsync(cluster.StatusOfAnyNodeAsync(limit.Token)));
+
         Task all = Task.WhenAll(requests);
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
@@ -62,9 +67,9 @@ internal sealed class PlaintextGuard(IKvClient client, IBackupStorage storage, T
             throw new KvBackupException(KvBackupError.InvalidArgument,
                 $"node {encrypting.NodeId} encrypts its data, so the backup must be encrypted too: {Remedy}");
 
-        async Task<KvNodeStatus> AskAsync(KvNode node)
+        async Task<KvNodeStatus> AwaitAsync(Task<KvNodeStatus> request)
         {
-            var status = await client.Cluster.StatusAsync(node.ClientAddress, limit.Token).ConfigureAwait(false);
+            var status = await request.ConfigureAwait(false);
             limit.ExpireAfter(LateAnswerMax);
             return status;
         }

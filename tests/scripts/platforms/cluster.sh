@@ -69,8 +69,8 @@ for node in 1 2 3; do
 done
 run shell <<<$'get without/1\r\nkeyspace create copy\r'
 grep -qx "grüß 1" out || fail "the shell did not print the value"
-run backup create "$backups"
-run restore "$backups" --prefix key/ --into copy
+run backup create "$backups" --key-file master.key
+run restore "$backups" --prefix key/ --into copy --key-file master.key
 exits_with 9 "${tested[@]}" --timeout 60s lock job -- "${holder[@]}"
 grep -q ^job out || fail "the command did not get the name of its lock"
 
@@ -89,7 +89,7 @@ up
 has_keys
 has_keys --keyspace copy
 run keyspace create linux
-run restore "my backups/first" --prefix key/ --into linux
+run restore "my backups/first" --prefix key/ --into linux --key-file master.key
 has_keys --keyspace linux
 ! grep -E ' (fail|crit): ' .kvstore/node-*/log || fail "a node has logged an error"
 echo "= $platform: $keys keys; the empty cluster took $megabytes MB"

@@ -26,7 +26,7 @@ internal sealed class StandbySite : IAsyncDisposable
         var location = Directory.CreateDirectory(Path.Combine(directory, "backups")).FullName;
         (_cluster, Backup, Client) = (cluster, new KvBackupStore(location), Connect(cluster));
         _backup = new SupervisedCommand(Path.Combine(directory, "backup.log"),
-            () => ["backup", "run", location, "--every", "250ms", .. AccessTo(primary)]);
+            () => ["backup", "run", location, "--every", "250ms", "--allow-plaintext", .. AccessTo(primary)]);
         _follower = new SupervisedCommand(Path.Combine(directory, "follower.log"),
             () => ["standby", "run", location, .. AccessTo(cluster)]);
     }
