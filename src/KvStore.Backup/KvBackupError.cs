@@ -12,7 +12,7 @@ public enum KvBackupError
     /// <summary>The location, backup, keyspace or recovery point does not exist.</summary>
     NotFound,
 
-    /// <summary>The object store rejected the credentials.</summary>
+    /// <summary>The object store rejected the credentials, or the restored users do not permit the restore.</summary>
     PermissionDenied,
 
     /// <summary>A backup file is missing or does not contain what was written.</summary>
@@ -22,8 +22,8 @@ public enum KvBackupError
     UnsupportedFormat,
 
     /// <summary>
-    /// The restore has finished, but some keys conflict with a client's write or with an index. The logger has received
-    /// a warning for each of them. The restore need not be repeated.
+    /// The restore has finished, but some keys conflict with a client's write or with an index, or the target has
+    /// refused a unique index. The logger has received a warning for each of them. The restore need not be repeated.
     /// </summary>
     Conflict,
 

@@ -249,14 +249,14 @@ public sealed class KvBackupStore : IDisposable
         if (options.Users == KvRestoreUsers.Only)
         {
             _notices.Inform($"restoring the users of {source.Describe()}");
-            await UserRestorer.RunAloneAsync(client.Users, source, cancellationToken).ConfigureAwait(false);
+            await new UserRestorer(client).RunAloneAsync(source, cancellationToken).ConfigureAwait(false);
             return source.ToResult(0);
         }
 
         var result = await new Restorer(cluster, target, _time, _notices)
         {
             Keyspaces = new KeyspaceRestorer(client, target, _time, _notices),
-            Users = target.IsWholeCluster && options.Users != KvRestoreUsers.Without ? client.Users : null,
+            Users = target.IsWholeCluster && options.Users != KvRestoreUsers.Without ? new UserRestorer(client) : null,
         }.RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
 
         if (result is { Keys: 0, ExpiredKeys: 0 })

@@ -35,6 +35,9 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// <summary>The state of encryption at rest. It is null for releases before 0.6.0.</summary>
     public KvEncryptionStatus? Encryption { get; init; }
 
+    /// <summary>Whether the node has the setting <c>EtcdPasswordsWithoutTls</c>, and does not require TLS.</summary>
+    public bool AcceptsPlaintextEtcdPasswords { get; init; }
+
     /// <summary>
     /// The version of the node's .NET runtime, such as <c>10.0.16</c>. It is null for releases before 0.7.0.
     /// </summary>
@@ -61,6 +64,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
         NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
         Memory = status.Memory is { } memory ? KvMemoryStatus.From(memory) : null,
         Encryption = status.Encryption is { } encryption ? KvEncryptionStatus.From(encryption) : null,
+        AcceptsPlaintextEtcdPasswords = status is { EtcdPasswordsWithoutTls: true, RequiresTls: false },
         RoundTrips = status.RoundTripMicroseconds.Count == 0 ? ReadOnlyDictionary<ulong, TimeSpan>.Empty
             : status.RoundTripMicroseconds.ToDictionary(
                 peer => peer.Key, peer => TimeSpan.FromMicroseconds(peer.Value)),

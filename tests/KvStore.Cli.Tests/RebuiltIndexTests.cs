@@ -44,6 +44,13 @@ public sealed class RebuiltIndexTests : IDisposable
         });
         Assert.Equal(KvIndexState.Ready, states[0]);
 
+        // The name of the unique index is taken, so the restored records would accept duplicates.
+        await client.Indexes.CreateAsync(new KvIndexDefinition("taken/", "email", new KvIndexField("/city")));
+        var conflict = await Assert.ThrowsAsync<KvBackupException>(
+            () => store.RestoreAsync(client, new() { Prefix = new("user/") { TargetPrefix = "taken/" } }));
+        Assert.Equal(KvBackupError.Conflict, conflict.Error);
+        Assert.Equal(2, await client.CountAsync(KvRange.Prefix("taken/")));
+
         // An application writes a duplicate while a whole cluster is being restored, so the build fails.
         await using var target = await KvTestCluster.StartAsync();
         client = target.Client;

@@ -65,24 +65,26 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         foreach (var _ in Enumerable.Range(0, 2))
         {
             var open = await CliRun.OfAsync(["restore", _backups], plain.Endpoint);
-            Assert.Contains("all keys are restored, but not the users", open.Error, StringComparison.Ordinal);
+            Assert.Contains("the users cannot be restored", open.Error, StringComparison.Ordinal);
             Assert.Equal(1, open.ExitCode);
+            Assert.Equal(3, (await CliRun.OfAsync(["get", "app/1"], plain.Endpoint)).ExitCode);
         }
         Assert.Equal("1\n", (await CliRun.OfAsync(["restore", _backups, "--users", "without"], plain.Endpoint)).Output);
     }
 
     [Fact]
-    public async Task A_restore_that_its_users_lock_out_succeeds_and_a_repetition_writes_no_key()
+    public async Task The_users_precede_the_keys_and_an_administrator_resumes_a_restore_that_they_lock_out()
     {
         var root = _authority.MakeClient("root");
         await SaveAsync(root);
 
         var first = await RunAsync(_new, _authority.MakeClient("stranger"), "restore", _backups);
 
-        Assert.True(first.ExitCode == 0, first.Error);
-        Assert.Equal(0, (await RunAsync(_new, root, "put", "app/1", "2")).ExitCode);
+        Assert.True(first.ExitCode == 8, first.Error);
+        Assert.Contains("as one of their administrators", first.Error, StringComparison.Ordinal);
+        Assert.Equal(3, (await RunAsync(_new, root, "get", "app/1")).ExitCode);
         Assert.Equal("1\n", (await RunAsync(_new, root, "restore", _backups)).Output);
-        Assert.Equal("2\n", (await RunAsync(_new, root, "get", "app/1")).Output);
+        Assert.Equal("1\n", (await RunAsync(_new, root, "get", "app/1")).Output);
         Assert.Equal(3, (await RunAsync(_new, root, "get", "restore", "--keyspace", "system")).ExitCode);
     }
 

@@ -17,9 +17,11 @@ internal static class IndexRestorer
     /// Declares each index whose whole prefix is restored, under the prefix that its records now have. It waits for the
     /// builds, and may be repeated.
     /// </summary>
-    public static async Task RunAsync(IKvClient client, IEnumerable<StoredKeyspace> keyspaces, RestoreTarget target,
-        TimeProvider time, Notices notices, CancellationToken cancellationToken)
+    /// <returns>The descriptions of the unique indexes that the target has refused.</returns>
+    public static async Task<List<string>> RunAsync(IKvClient client, IEnumerable<StoredKeyspace> keyspaces,
+        RestoreTarget target, TimeProvider time, Notices notices, CancellationToken cancellationToken)
     {
+        var refused = new List<string>();
         var declared = new List<(string Keyspace, KvIndexDefinition Index)>();
         foreach (var keyspace in keyspaces.Where(keyspace => target.Includes(keyspace.Name)))
         {
@@ -46,12 +48,14 @@ internal static class IndexRestorer
                 {
                     // The records matter more. The name may have another definition, or a limit may be reached.
                     notices.Warn($"{IndexBuildWait.NameOf(into, definition)} is not restored: {e.Message}");
+                    if (definition.IsUnique) refused.Add(IndexBuildWait.NameOf(into, definition));
                 }
             }
         }
         var wait = new IndexBuildWait(client, time, notices.Inform, notices.Warn);
         foreach (var (keyspace, index) in declared)
             await wait.RunAsync(keyspace, index, cancellationToken).ConfigureAwait(false);
+        return refused;
     }
 
     /// <summary>Whether the target has an index of this name that covers the restored keys.</summary>

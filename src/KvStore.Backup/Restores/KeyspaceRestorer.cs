@@ -18,6 +18,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
 
     private static readonly TimeSpan SplitPause = TimeSpan.FromMilliseconds(200);
 
+    private readonly List<string> _refusedUniqueIndexes = [];
+
     /// <summary>Returns the keyspaces that a restore creates because the target lacks them.</summary>
     /// <exception cref="KvBackupException">The target's cluster version does not allow new keyspaces.</exception>
     public static List<string> FindMissing(RestoreSource source, RestoreTarget target, KvClusterMap map)
@@ -72,11 +74,25 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     }
 
     /// <summary>Declares the selected indexes, and waits for their builds.</summary>
-    public Task BuildIndexesAsync(RestoreSource source, Predicate<StoredIndexDefinition> isDue,
-        CancellationToken cancellationToken) =>
-        IndexRestorer.RunAsync(client,
-            source.Keyspaces.Select(each => each.Definition with { Indexes = each.Definition.Indexes?.FindAll(isDue) }),
-            target, time, notices, cancellationToken);
+    public async Task BuildIndexesAsync(RestoreSource source, Predicate<StoredIndexDefinition> isDue,
+        CancellationToken cancellationToken)
+    {
+        var due = source.Keyspaces
+            .Select(each => each.Definition with { Indexes = each.Definition.Indexes?.FindAll(isDue) });
+        _refusedUniqueIndexes.AddRange(
+            await IndexRestorer.RunAsync(client, due, target, time, notices, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>A query reports any other missing index, but nothing would report the duplicates.</summary>
+    /// <exception cref="KvBackupException">The target has refused a unique index.</exception>
+    public void ThrowIfUniqueIndexesAreMissing()
+    {
+        if (_refusedUniqueIndexes.Count == 0) return;
+
+        throw new KvBackupException(KvBackupError.Conflict,
+            $"the restore has finished without {string.Join(" and ", _refusedUniqueIndexes)}, so duplicates are not "
+            + "refused. Correct the cause that the logged warning names, and run kvctl index create.");
+    }
 
     /// <summary>Fills the etcd keyspaces that are restored as a whole, and returns the keys that it handled.</summary>
     public async Task<List<(string Keyspace, KvBytes Key)>> RestoreEtcdAsync(RestoreSource source,

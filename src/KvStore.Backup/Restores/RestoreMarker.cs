@@ -21,13 +21,9 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     private const string ExpiredSeparator = " expired ";
     private const string SkipsExpiredWord = "skip-expired ";
 
-    /// <summary>How long the marker stays if the restored users keep the restore from deleting it.</summary>
-    private static readonly TimeSpan LastStepTimeToLive = TimeSpan.FromHours(1);
-
     private string _progress = "";
     /// <summary>The marker's value, as this run has found or created it.</summary>
     private string _stored = "";
-    private bool _canExpire;
 
     public string Key { get; } =
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
@@ -71,7 +67,6 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     {
         var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         RequireSuitable(source, map);
-        _canExpire = ClusterFeature.KeyTtl.IsEnabledAt(map.ClusterVersion);
         HasConditionalVersions = ClusterFeature.ConditionalVersions.IsEnabledAt(map.ClusterVersion);
         var identity = $"{source.Full.ClusterId} {source.Folder.Name} {target.Keyspace} "
             + $"{Convert.ToHexStringLower(target.Prefix.Span)} "
@@ -132,24 +127,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             cancellationToken);
     }
 
-    /// <summary>Gives the marker a TTL, because the restored users may not permit its deletion.</summary>
-    public Task BeginUsersAsync(KvFence? fence, CancellationToken cancellationToken) =>
-        cluster.ReplaceAsync(Keyspace, Key, _stored, _stored,
-            new KvWriteOptions { TimeToLive = _canExpire ? LastStepTimeToLive : null, Fence = fence },
-            cancellationToken);
-
-    public async Task EndAsync(KvFence? fence, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await cluster.DeleteAsync(Keyspace, Key, fence, cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvPermissionDeniedException) when (WrittenKeys is not null)
-        {
-            notices.Inform("the restore is complete. The restored users do not permit it to delete its marker, "
-                + (_canExpire ? "which expires in an hour" : $"so run: kvctl del --keyspace {Keyspace} {Key}"));
-        }
-    }
+    public Task EndAsync(KvFence? fence, CancellationToken cancellationToken) =>
+        cluster.DeleteAsync(Keyspace, Key, fence, cancellationToken);
 
     /// <summary>Raises the counters of a whole cluster, and composes the marker of a first run.</summary>
     private async Task PrepareAsync(RestoreSource source, KvClusterMap map, string identity,

@@ -5,7 +5,6 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Leases;
-using KvStore.Client.Users;
 
 namespace KvStore.Backup.Restores;
 
@@ -57,6 +56,9 @@ internal sealed class Restorer
     /// <summary>Null unless the restore leaves out expired keys.</summary>
     private ExpiredKeyFilter? _expired;
 
+    /// <summary>Whether this run has imported the users, who decide from then on what it may do.</summary>
+    private bool _hasImportedUsers;
+
     public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
     {
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
@@ -71,8 +73,10 @@ internal sealed class Restorer
     /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
     public KeyspaceRestorer? Keyspaces { get; init; }
 
-    /// <summary>Receives the saved users after the last key. If it is null, the users are not restored.</summary>
-    public IKvUsers? Users { get; init; }
+    /// <summary>Restores the saved users. If it is null, they are left out.</summary>
+    public UserRestorer? Users { get; init; }
+
+    private KeyspaceRestorer? Definitions => _marker.RestoresDefinitions ? Keyspaces : null;
 
     private long RestoredKeys => _batcher.Written + _progress.SkippedKeys;
 
@@ -93,9 +97,13 @@ internal sealed class Restorer
         try
         {
             if (_marker.WrittenKeys is null) await TakeOverAsync(cancellationToken).ConfigureAwait(false);
+            if (_marker.WrittenKeys is null && Definitions is { } definitions)
+                await definitions.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
+            var laterUsers = await ProtectKeysAsync(source, cancellationToken).ConfigureAwait(false);
+
             if (_marker.WrittenKeys is { } written) _batcher.Written = written;
             else await RestoreKeyspacesAsync(source, progress, cancellationToken).ConfigureAwait(false);
-            await FinishAsync(source, cancellationToken).ConfigureAwait(false);
+            await FinishAsync(laterUsers, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -104,6 +112,11 @@ internal sealed class Restorer
             if (e is KvFencedException || e.InnerException is KvFencedException)
                 throw new KvBackupException(KvBackupError.Failed, "the restore has lost its lock, usually to another "
                     + "run of it. Let that run finish. If there is none, run the restore again.", e);
+            if (_hasImportedUsers && (e as KvException ?? e.InnerException) is KvPermissionDeniedException denied)
+                throw new KvBackupException(KvBackupError.PermissionDenied,
+                    $"the backup's users now protect the cluster, and do not permit this restore: {denied.Message}. "
+                    + "Run it again as one of their administrators, or with a node's certificate. See the upgrade "
+                    + "steps of 0.10.0.", e);
 
             _notices.Inform($"the restore stopped after at least {RestoredKeys} keys. Run it again to resume it.");
             throw;
@@ -116,6 +129,7 @@ internal sealed class Restorer
             _notices.Inform($"expired keys left out: {ExpiredKeys}. To restore them too, delete the restored keys and "
                 + "repeat the restore without SkipExpired (kvctl: with --revive-expired).");
         _writer.ThrowIfConflicts(RestoredKeys);
+        Keyspaces?.ThrowIfUniqueIndexesAreMissing();
         return source.ToResult(RestoredKeys) with { ExpiredKeys = ExpiredKeys };
     }
 
@@ -125,33 +139,39 @@ internal sealed class Restorer
         await _marker.RefreshAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Imports the users before the keys. The keyspaces of etcd users must already exist.</summary>
+    /// <returns>The users if they have to follow the keys, and otherwise null.</returns>
+    private async Task<byte[]?> ProtectKeysAsync(RestoreSource source, CancellationToken cancellationToken)
+    {
+        if (Users is null || await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is not [_, ..] saved)
+            return null;
+        if (await Users.MustFollowKeysAsync(saved, cancellationToken).ConfigureAwait(false)) return saved;
+
+        // The lock is taken again, because its lease has to belong to the user that the caller becomes.
+        await _lock.ReleaseAsync().ConfigureAwait(false);
+        await Users.ImportAsync(saved, cancellationToken).ConfigureAwait(false);
+        _hasImportedUsers = true;
+
+        if (_marker.WrittenKeys is null) await TakeOverAsync(cancellationToken).ConfigureAwait(false);
+        return null;
+    }
+
     /// <summary>
-    /// Deletes the progress, restores the users, and deletes the marker. The write that ends the keys is fenced, so
-    /// that no run reports success while another one still writes keys.
+    /// Deletes the progress and the marker. The write that ends the keys is fenced, so that no run reports success
+    /// while another one still writes keys.
     /// </summary>
-    private async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
+    private async Task FinishAsync(byte[]? laterUsers, CancellationToken cancellationToken)
     {
         await _marker.EndKeysAsync(RestoredKeys, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
         await _progress.DeleteAsync(cancellationToken).ConfigureAwait(false);
 
-        if (Users is not null && await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false) is [_, ..] saved)
-        {
-            await _marker.BeginUsersAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
-
-            // The restored users may not permit the release.
-            await _lock.ReleaseAsync().ConfigureAwait(false);
-            await UserRestorer.RunAfterKeysAsync(Users, saved, cancellationToken).ConfigureAwait(false);
-        }
-
+        if (laterUsers is not null) await Users!.ImportAsync(laterUsers, cancellationToken).ConfigureAwait(false);
         await _marker.EndAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task RestoreKeyspacesAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
         CancellationToken cancellationToken)
     {
-        var keyspaces = _marker.RestoresDefinitions ? Keyspaces : null;
-        if (keyspaces is not null)
-            await keyspaces.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
         if (Keyspaces is not null)
             _decided.UnionWith(
                 await Keyspaces.RestoreEtcdAsync(source, _expired, cancellationToken).ConfigureAwait(false));
@@ -161,8 +181,8 @@ internal sealed class Restorer
         await _progress.LoadAsync(cancellationToken).ConfigureAwait(false);
         await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
         await BuildIndexesAsync(index => !PrecedesRecords(index)).ConfigureAwait(false);
-        if (keyspaces is not null)
-            await keyspaces.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
+        if (Definitions is { } definitions)
+            await definitions.SetLimitsAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
 
         Task BuildIndexesAsync(Predicate<StoredIndexDefinition> isDue) =>
             Keyspaces?.BuildIndexesAsync(source, isDue, cancellationToken) ?? Task.CompletedTask;

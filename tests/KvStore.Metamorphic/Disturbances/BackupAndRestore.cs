@@ -70,7 +70,7 @@ internal sealed class BackupAndRestore(TestCluster cluster)
             Notices, default);
         await new Restorer(new ConnectedCluster(client), target, cluster.Time, Notices)
         {
-            Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices), Users = client.Users,
+            Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices), Users = new UserRestorer(client),
         }.RunAsync(source, null, default);
     }
 
