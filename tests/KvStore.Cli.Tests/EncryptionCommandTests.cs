@@ -5,18 +5,23 @@ namespace KvStore.Cli.Tests;
 public sealed class EncryptionCommandTests
 {
     [Fact]
-    public async Task A_replacement_without_a_key_is_reported_in_its_log_its_metrics_and_by_kvctl()
+    public async Task A_node_without_a_key_joins_only_on_request_and_is_then_reported()
     {
+        var key = $"echo {Convert.ToBase64String(new byte[32])}";
         KvStoreServerOptions? third = null;
         await using var nodes = await SomeNodes.StartAsync(3, replicas: 3, node => (third = node with
         {
             DataGroups = 1,
-        }) with { EncryptionKeyCommand = $"echo {Convert.ToBase64String(new byte[32])}" });
+        }) with { EncryptionKeyCommand = key });
         Assert.Equal((0, false), await RunAsync("encryption rewrite"));
         await nodes.EndAsync(3);
         Directory.Delete(nodes.DataDirectory(3), recursive: true);
+        using var refusal = new LineLog();
+        await using (await SingleNode.LaunchAsync(third!, refusal)) refusal.Await("this node would store plaintext");
+
         using var log = new LineLog();
-        await using var replacement = await SingleNode.LaunchAsync(third!, log);
+        await using var replacement =
+            await SingleNode.LaunchAsync(third! with { EncryptionPreviousKeyCommand = key }, log);
 
         log.Await("This node stores plaintext, although node");
         Assert.Equal((0, false), await RunAsync("node replace 3"));

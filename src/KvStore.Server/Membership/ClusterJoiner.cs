@@ -34,6 +34,12 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
 
     private bool _hasWarnedOfPlaintext;
 
+    private bool HasKey => options is not { EncryptionKeyFile: "", EncryptionKeyCommand: "" };
+
+    /// <summary>A previous key without a current one is the request to switch encryption off.</summary>
+    private bool MayJoinEncryptedCluster =>
+        HasKey || options is not { EncryptionPreviousKeyFile: "", EncryptionPreviousKeyCommand: "" };
+
     /// <summary>Opens the channel to a URL. A simulation replaces it.</summary>
     public Func<string, ChannelBase> Channels { get; init; } = url => NodeChannel.Open(url, tls: tls?.ClientToAny());
 
@@ -198,8 +204,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
             var status = await new Cluster.ClusterClient(channel).StatusAsync(new StatusRequest(),
                 deadline: Ambient.UtcNow + StatusTimeout, cancellationToken: cancellationToken)
                 .ResponseAsync.ConfigureAwait(false);
-            if (status.Encryption is { Enabled: true } && !_hasWarnedOfPlaintext
-                && options is { EncryptionKeyFile: "", EncryptionKeyCommand: "" })
+            if (status.Encryption is { Enabled: true } && !HasKey && !_hasWarnedOfPlaintext)
             {
                 _hasWarnedOfPlaintext = true;
                 JoinLogMessages.LacksMasterKey(logger, status.NodeId);
@@ -219,6 +224,18 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         using var closing = channel as IDisposable;
         try
         {
+            if (!MayJoinEncryptedCluster)
+            {
+                var status = await new Cluster.ClusterClient(channel).StatusAsync(new StatusRequest(),
+                    deadline: Ambient.UtcNow + CallTimeout, cancellationToken: cancellationToken)
+                    .ResponseAsync.ConfigureAwait(false);
+                if (status.Encryption is { Enabled: true })
+                    return new AdmissionResponse(AdmissionOutcome.Refused,
+                        $"node {status.NodeId} encrypts its data, and this node would store plaintext: set "
+                        + "EncryptionKeyFile or EncryptionKeyCommand, or only EncryptionPreviousKeyFile to switch "
+                        + "encryption off; see the upgrade steps of 0.10.0");
+            }
+
             return AdmissionResponse.Of(await new Members.MembersClient(channel).AddNodeAsync(request,
                 deadline: Ambient.UtcNow + CallTimeout, cancellationToken: cancellationToken)
                 .ResponseAsync.ConfigureAwait(false));
