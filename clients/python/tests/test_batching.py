@@ -165,6 +165,7 @@ def test_batches_stay_within_the_limits_of_the_route(seed: int) -> None:
     run(test)
 
 
+@pytest.mark.usefixtures("only_own_requests")
 def test_calls_with_different_tokens_share_no_batch() -> None:
     async def test(scene: Scene) -> None:
         transport = scene.kv._transport
@@ -292,6 +293,7 @@ def test_only_batches_that_are_dropped_in_a_row_suspend_batching(pattern: str) -
     run(test)
 
 
+@pytest.mark.usefixtures("only_own_requests")
 def test_writes_whose_batch_cannot_connect_have_not_applied() -> None:
     async def test(scene: Scene) -> None:
         with (
@@ -319,6 +321,7 @@ def test_a_cancellation_abandons_only_its_own_call(cancelled: int) -> None:
     run(test)
 
 
+@pytest.mark.usefixtures("only_own_requests")
 @pytest.mark.parametrize("steps", range(1, 12))
 def test_a_cancellation_at_any_step_leaves_the_other_calls_intact(steps: int) -> None:
     async def test(scene: Scene) -> None:
@@ -346,6 +349,7 @@ def test_the_connection_is_closed_when_nobody_waits(is_one_answered: bool) -> No
     run(test)
 
 
+@pytest.mark.usefixtures("only_own_requests")
 def test_closing_the_client_ends_its_batches() -> None:
     async def test(scene: Scene) -> None:
         sent, _ = await scene.batch(2)
@@ -394,6 +398,7 @@ def test_callers_that_cancel_after_a_long_silence_suspend_batching(
     run(test)
 
 
+@pytest.mark.usefixtures("only_own_requests")
 def test_a_call_keeps_its_own_deadline(advance: Callable[[float], None]) -> None:
     async def test(scene: Scene) -> None:
         calls = scene.delete(1)

@@ -27,7 +27,7 @@ class AsyncioRuntime(Runtime):
     def __init__(self) -> None:
         super().__init__()
         self.mutex = asyncio.Lock()
-        self.choice_mutex = asyncio.Lock()
+        self.choice_mutex = _ChoiceMutex()
         self.write_limiter = WriteLimiter()
         self.pool.expected_requests = self.write_limiter.next_round
         self.batcher = Batcher()
@@ -112,6 +112,27 @@ class _ProtectedTask(asyncio.Task[T]):
 
     def cancel(self, msg: object = None) -> bool:
         return False
+
+
+class _ChoiceMutex:
+    """Wakes all calls that have waited for a search at once, so that they can share a batch.
+
+    `asyncio.Lock` wakes one waiter per iteration of the event loop, so it serves only the calls that must search again.
+    """
+
+    def __init__(self) -> None:
+        self._lock = asyncio.Lock()
+        self._released = asyncio.Event()
+
+    async def __aenter__(self) -> None:
+        if self._lock.locked():
+            await self._released.wait()
+        await self._lock.acquire()
+
+    async def __aexit__(self, *_: object) -> None:
+        self._lock.release()
+        self._released.set()
+        self._released.clear()
 
 
 class _Signal(Signal):
