@@ -61,7 +61,7 @@ def to_range(keys: Bytes | Range) -> Range:
 def to_deletable_range(keys: Bytes | Range) -> Range:
     """Returns a copy of a range. It refuses a bound that is given but empty, and a range without any bound."""
     bounds = keys if isinstance(keys, Range) else Range(prefix=keys or b"")
-    given = [bound for bound in (bounds.prefix, bounds.start, bounds.end) if bound is not OMITTED]
+    given = [to_bytes(bound) for bound in (bounds.prefix, bounds.start, bounds.end) if bound is not OMITTED]
     if not given or not all(given):
         raise ValueError(
             "The prefix or a bound of a deletion is empty, as if a variable were not set. Omit an open bound. To "
