@@ -163,6 +163,8 @@ test.for<[string, Handler, boolean]>([
 ])("the refusal of a write that follows %s reports its outcome", async ([, handler, outcomeUnknown]) => {
   const relay = await Relay.start();
   const kv = relay.connect();
+  // A client's first writes wait for the cluster's id, so the read would leave before them.
+  await kv.delete("first");
   [relay.onBatch, relay.onSingle] = [handler, refuse(403, "PERMISSION_DENIED")];
   const calls = [kv.delete("alone"), kv.delete("batched"), kv.get("read")];
   expect(await Promise.all(calls.map(call => call.catch((error: unknown) => error))))
@@ -212,12 +214,12 @@ test("a slow call delays neither the others of its batch nor a later batch", asy
   const relay = await Relay.start();
   const kv = relay.connect();
   const held = relay.holdBatch();
-  const [alone, slow, quick] = range(3).map(key => kv.increment(`${key}`));
+  const [alone, slow, quick] = ["0", "slow", "1"].map(key => kv.increment(key));
   const batch = await held;
   const frames = await framesOf(batch);
 
   batch.response.writeHead(200, batchType).write(frames[1]);
-  expect([await alone, await quick, await incrementEach(kv, 3)]).toEqual([1n, 1n, [2n, 2n, 2n]]);
+  expect([await alone, await quick, await incrementEach(kv, 3)]).toEqual([1n, 1n, [2n, 2n, 1n]]);
   batch.response.end(frames[0]);
   expect(await slow).toBe(1n);
 });
