@@ -20,14 +20,16 @@ internal sealed partial class WalFileGuard(DeletedWalFiles files, DataDirectory 
     public MonotonicTime? NextCheck { get; private set; }
 
     /// <summary>
-    /// Brings a copy that has taken the directory's place up to date. Call it between the sync of a batch and its
-    /// acknowledgement, because a start would read only the copy. A failure is left to the periodic check.
+    /// Whether a copy that lacks synced batches has taken the directory's place. A start would read only that copy, so
+    /// nothing may be acknowledged until a periodic check has brought it up to date.
     /// </summary>
-    public void CheckBeforeAcknowledging()
-    {
-        if (_last != Finding.NotRestored && files.IsDirectoryReplaced && Check() != Finding.Intact)
-            _last = Finding.NotRestored;
-    }
+    public bool IsCopyOutdated { get; private set; }
+
+    /// <summary>
+    /// Brings a copy that has taken the directory's place up to date, or sets <see cref="IsCopyOutdated"/>. Call it
+    /// between the sync of a batch and its acknowledgement.
+    /// </summary>
+    public void CheckBeforeAcknowledging() => IsCopyOutdated = files.IsDirectoryReplaced && Check() != Finding.Intact;
 
     /// <exception cref="IOException">The node must stop, because its writes are no longer durable.</exception>
     public void CheckIfDue(MonotonicTime now)
@@ -43,6 +45,7 @@ internal sealed partial class WalFileGuard(DeletedWalFiles files, DataDirectory 
                 + "start the node with an empty data directory and run kvctl node replace, or restore a backup");
 
         _last = finding;
+        if (finding == Finding.Intact) IsCopyOutdated = false;
     }
 
     public void CheckAtShutdown() => Check();

@@ -31,6 +31,8 @@ internal sealed class WalWriter : NodeWorker
     private readonly Inbox<WalSubmission> _inbox;
     private readonly ConcurrentQueue<Action<Wal>> _posted = new();
     private readonly WalBatch _batch = new();
+    /// <summary>The submissions whose acknowledgement waits for <see cref="WalFileGuard.IsCopyOutdated"/>.</summary>
+    private List<WalSubmission>? _unacknowledged;
     private MonotonicTime _askAgainAt;
     private (GroupId Group, LogIndex First) _asked;
     private volatile bool _awaitsCheckpoint;
@@ -105,6 +107,15 @@ internal sealed class WalWriter : NodeWorker
 
     protected override MonotonicTime? RunIteration()
     {
+        if (_unacknowledged is { } waiting)
+        {
+            Files.CheckIfDue(_time.Now);
+            if (Files.IsCopyOutdated) return Files.NextCheck;
+
+            _unacknowledged = null;
+            Acknowledge(waiting);
+        }
+
         Syncs.BeginIteration(_time.Now);
         if (_isRoomWanted)
         {
@@ -131,17 +142,29 @@ internal sealed class WalWriter : NodeWorker
             Syncs.Synced(0, _time.Now);
         }
         _isProbeWanted = false;
-        foreach (var submission in submissions)
+        if (Files.IsCopyOutdated)
         {
-            submission.Written?.Invoke();
-            submission.Loop.Post(LoopInput.Durable(submission));
+            // The iteration stays open for the sync meter, so the node hands its leaders over as for a stalled disk.
+            _unacknowledged = [.. submissions];
+            return Files.NextCheck ?? _time.Now;
         }
+
+        Acknowledge(submissions);
         var again = AfterWrite();
         var end = _time.Now;
         Syncs.EndIteration(end);
 
         Files.CheckIfDue(end);
         return again is null || Files.NextCheck < again ? Files.NextCheck : again;
+    }
+
+    private static void Acknowledge(List<WalSubmission> submissions)
+    {
+        foreach (var submission in submissions)
+        {
+            submission.Written?.Invoke();
+            submission.Loop.Post(LoopInput.Durable(submission));
+        }
     }
 
     private static long BytesOf(WalBatch batch)

@@ -99,6 +99,31 @@ public sealed class DeletedWalFilesTests
     }
 
     [Fact]
+    public void No_write_is_acknowledged_while_a_copy_cannot_be_brought_up_to_date()
+    {
+        using var cluster = new VirtualCluster(seed: 1, nodes: 1);
+        var (node, isFailing) = (cluster.Nodes[0], false);
+        node.Files = files => new UnexaminableFiles(files, () => isFailing);
+        node.Start();
+        cluster.WaitUntilReady();
+        CopyFiles(node, Wal, "/copy");
+        node.Disk.DeleteDirectory(Wal);
+        node.Disk.Rename("/copy", Wal);
+
+        isFailing = true;
+        var put = cluster.Propose(node, cluster.RangeOf("k"), VirtualBatch.Put("k", "v"));
+        cluster.RunFor(TimeSpan.FromSeconds(2.5));
+        Assert.False(put.IsCompleted);
+
+        isFailing = false;
+        cluster.Run(put);
+        node.Kill();
+        node.Start();
+        cluster.WaitUntilReady();
+        Assert.Equal("v", cluster.Get("k"));
+    }
+
+    [Fact]
     public void A_directory_that_is_missing_for_a_moment_does_not_stop_the_node()
     {
         using var cluster = SingleNode(seed: 1);
@@ -141,8 +166,10 @@ public sealed class DeletedWalFilesTests
         disk.CreateDirectory(Wal);
         string[] paths = [$"{Data}/IDENTITY", .. foreign.Disk.List(Wal).Select(name => $"{Wal}/{name}")];
         foreach (var path in paths) Write(disk, path, Read(foreign.Disk, path));
+        var put = cluster.Propose(cluster.Nodes[0], cluster.RangeOf("k"), VirtualBatch.Put("k", "own"));
         cluster.RunUntil(() => node.Failure is not null, TimeSpan.FromSeconds(3));
 
+        Assert.False(put.IsCompletedSuccessfully);
         Assert.All(paths, path => Assert.Equal(Read(foreign.Disk, path), Read(disk, path)));
     }
 
