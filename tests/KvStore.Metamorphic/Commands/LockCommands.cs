@@ -19,7 +19,7 @@ internal static class LockCommands
     public static async Task<string> ReleaseLockAsync(Step step)
     {
         if (step.Recent(step.Client.Locks) is not { } index) return Step.Skipped;
-        await step.Client.Locks[index].ReleaseAsync();
+        await IgnoreLossAsync(step.Client.Locks[index].ReleaseAsync());
         // A release returns before all groups refuse the fencing token, so wait until they do.
         await step.Client.Time.SettleAsync();
         return "released";
@@ -46,10 +46,22 @@ internal static class LockCommands
     {
         if (step.Recent(step.Client.Leaderships) is not { } index) return Step.Skipped;
         var leadership = step.Client.Leaderships[index];
-        if (step.OneOf("proclaim", "resign") == "resign") await leadership.ResignAsync();
+        if (step.OneOf("proclaim", "resign") == "resign") await IgnoreLossAsync(leadership.ResignAsync());
         else await leadership.ProclaimAsync(step.Value);
         await step.Client.Time.SettleAsync();
         return $"led by {(await step.Sdk.Elections.LeaderAsync(Election))?.Value}";
+    }
+
+    private static async Task IgnoreLossAsync(Task release)
+    {
+        try
+        {
+            await release;
+        }
+        catch (KvLeaseLostException e) when (e.InnerException is null)
+        {
+            // The release has succeeded. The client's clock decides on a loss, and differs between the variants.
+        }
     }
 
     private static KvLockOptions Options(Step step) =>

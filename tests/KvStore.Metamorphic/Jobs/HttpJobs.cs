@@ -46,6 +46,7 @@ internal sealed class HttpJobs(TestCluster cluster, JobRules rules, VirtualRando
             var job = new JsonObject
             {
                 ["queue"] = JobRules.Name, ["id"] = id, ["payload"] = payload, ["notBeforeMs"] = due,
+                ["ifAbsent"] = true,
             };
             var body = new JsonObject { ["then"] = new JsonArray(new JsonObject { ["enqueue"] = job }) };
             return (string?)(await PostAsync("../../transactions", body))!["results"]![0]!["id"];

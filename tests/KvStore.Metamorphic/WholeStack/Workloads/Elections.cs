@@ -32,7 +32,7 @@ internal sealed class Elections(StackWorld world) : Workload(world)
                     : won.SafeFor <= TimeSpan.Zero && !(leader?.FencingToken < won.FencingToken),
                 () => $"the leader is {leader} after the election of token {won.FencingToken}");
         loss.Check("the leadership", won.SafeFor);
-        await caller.DoAsync("resign", () => won.DisposeAsync().AsTask());
+        await caller.DoAsync("resign", () => won.AbandonAsync());
     }
 
     public override async Task FinishAsync(KvClient client)
