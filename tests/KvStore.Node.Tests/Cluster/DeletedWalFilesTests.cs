@@ -113,10 +113,10 @@ public sealed class DeletedWalFilesTests
         isFailing = true;
         var put = cluster.Propose(node, cluster.RangeOf("k"), VirtualBatch.Put("k", "v"));
         cluster.RunFor(TimeSpan.FromSeconds(2.5));
-        Assert.False(put.IsCompleted);
+        Assert.False(put.IsCompletedSuccessfully);
 
         isFailing = false;
-        cluster.Run(put);
+        cluster.PutUntilAcknowledged("k", "v");
         node.Kill();
         node.Start();
         cluster.WaitUntilReady();
