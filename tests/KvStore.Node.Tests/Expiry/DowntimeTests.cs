@@ -90,6 +90,25 @@ public sealed class DowntimeTests
         }
     }
 
+    /// <summary>Of two clocks that disagree, either may be the wrong one, so only the earlier one is safe.</summary>
+    [Theory]
+    [InlineData(0, null)]
+    [InlineData(5, null)]
+    [InlineData(-5, "7")]
+    public void A_bare_majority_counts_downtime_as_far_as_its_clocks_agree(int hoursWrong, string? expected)
+    {
+        using var cluster = VirtualCluster.Started(seed: 8);
+        Put(cluster, seconds: 60, Dead);
+        Put(cluster, seconds: 400, Alive);
+
+        cluster.Nodes[0].WallClockError = TimeSpan.FromHours(hoursWrong);
+        Interrupt(cluster);
+        cluster.Nodes[2].Crash();
+        cluster.WaitUntilReady();
+
+        Assert.Equal((expected, "7"), (cluster.Get(Dead), cluster.Get(Alive)));
+    }
+
     [Fact]
     public void A_step_of_all_clocks_while_the_group_runs_is_not_downtime()
     {

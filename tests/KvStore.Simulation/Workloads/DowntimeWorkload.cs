@@ -29,6 +29,12 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
 
     private MonotonicTime Now => run.Cluster.Clock.Now;
 
+    /// <summary>
+    /// The final healing connects only a bare majority at first. If one of its clocks is behind, no majority agrees
+    /// that any time has passed.
+    /// </summary>
+    private bool MayLackAgreement => run.IsOver && run.Cluster.Nodes.Any(node => node.WallClockError < TimeSpan.Zero);
+
     /// <summary>A key whose deadline lies between the two times.</summary>
     private sealed record Token(string Key, MonotonicTime Earliest, MonotonicTime Latest);
 
@@ -42,9 +48,6 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
             await run.Cluster.DelayAsync(Slack);
             var tokens = await WriteAsync(client);
             var restart = await InterruptAsync(client.Random);
-
-            // The final healing restarts single nodes. Without the third clock, two that disagree count no downtime.
-            if (client.IsOver) return;
             foreach (var token in tokens) await CheckAsync(client, token, restart);
         }
     }
@@ -80,8 +83,17 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
         foreach (var node in nodes) run.Machines.CutPower(node);
         await run.Cluster.DelayAsync(random.Between(Slack, OutageMax));
 
+        // The final healing has already restarted the nodes, with the clocks of the previous round.
+        if (run.IsOver) return Now;
+
         foreach (var node in nodes) node.WallClockError = TimeSpan.Zero;
-        if (random.Chance(75)) random.Pick(nodes).WallClockError = random.Between(-ClockErrorMax, ClockErrorMax);
+        if (random.Chance(75))
+        {
+            var wrong = random.Pick(nodes);
+            wrong.WallClockError = random.Between(-ClockErrorMax, ClockErrorMax);
+            run.Cluster.Trace.Line(() => $"the wall clock of node {wrong.Id} is off by {wrong.WallClockError}");
+        }
+
         foreach (var node in nodes) run.Machines.Start(node);
         return Now;
     }
@@ -91,9 +103,11 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
         var consistency = client.Random.Chance(50) ? ReadConsistency.Linearizable : ReadConsistency.Follower;
         if (await client.ReadAsync(token.Key, consistency) is not { } answer) return;
 
-        var isDead = !client.IsOver && token.Latest + Slack < restart;
+        var isDead = token.Latest + Slack < restart;
         if (isDead) run.Count("keys that expired during downtime");
-        if (isDead && answer.Value is not null)
+        if (isDead && answer.Value is not null && MayLackAgreement)
+            run.Count("overdue keys kept by a bare majority with a clock that is behind");
+        else if (isDead && answer.Value is not null)
             run.Findings.Report(Name, $"{token.Key} was read, although it had expired before the restart");
         if (Now < token.Earliest && answer.Value is null)
             run.Findings.Report(Name, $"{token.Key} expired {(token.Earliest - Now).TotalMilliseconds} ms early");
