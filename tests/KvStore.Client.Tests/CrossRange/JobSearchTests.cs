@@ -57,7 +57,7 @@ public sealed class JobSearchTests(SingleNode node) : CrossRangeTest(node)
     public async Task The_job_of_a_dead_worker_is_not_running_and_can_be_cancelled(KvLockScope? scope)
     {
         var keyspace = scope is null ? "default" : $"k{_name}";
-        if (scope is not null) await Client.Keyspaces.CreateAsync(keyspace);
+        if (scope is not null) await Client.Keyspaces.CreateAsync(keyspace, new() { OwnLocks = false });
         await using var worker = KvClient.Create(Node.Endpoint,
             new() { Timeout = Patiently.Limit, DefaultKeyspace = keyspace, LockScope = scope });
         var queue = new KvWorkQueue(Client.WithKeyspace(keyspace), _name);

@@ -78,7 +78,7 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
     [Fact]
     public async Task A_worker_whose_role_lacks_the_key_of_the_scope_still_takes_jobs()
     {
-        await Root.Keyspaces.CreateAsync(_name);
+        await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = false });
         await using var client = Connect(new NarrowRole());
         var scheduler = new KvScheduler(client, _name);
         await scheduler.ScheduleAsync("job", KvSchedule.Once(DateTimeOffset.UtcNow.AddMinutes(-1)));
@@ -88,7 +88,7 @@ public sealed class LockScopeTests(SingleNode node) : SharedNode(node)
     [Fact]
     public async Task A_worker_whose_role_lacks_the_key_of_the_scope_can_wait_beside_a_running_job()
     {
-        await Root.Keyspaces.CreateAsync(_name);
+        await Root.Keyspaces.CreateAsync(_name, new() { OwnLocks = false });
         await using var client = Connect(new NarrowRole());
         var queue = new KvWorkQueue(client, _name);
         await queue.EnqueueAsync("job");
