@@ -36,17 +36,22 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         Add("watch", KeyPermissions.Read, start, end);
 
     /// <summary>
-    /// Adds the interval that the scan will read from its resume position. The requested interval is not sufficient,
-    /// because the caller may have forged that position.
+    /// Adds the requested interval, and the keys that follow from the resume position, which the caller may have
+    /// forged. Both are compared with range bounds, so a key without permission would reveal a hidden bound.
     /// </summary>
     public void Scan(ScanRequest scan)
     {
-        var (start, end) = ScanPosition.Of(scan).RestOf(scan);
+        Add("scan", KeyPermissions.Read, scan.Start, scan.End);
+        if (scan.Resume.IsEmpty) return;
+
+        var position = ScanPosition.Of(scan);
+        var requested = new KeyBounds(scan.Start.Memory, scan.End.Memory);
+        if (!position.Key.IsEmpty && requested.Contains(position.Key.Span)) return;
+
+        // Even if it leaves nothing to read, the position selects the range that answers.
+        var (start, end) = position.RestOf(scan);
         Add("scan", KeyPermissions.Read, start, end);
-        // Even if it leaves nothing to read, the position of a descending scan selects the range that answers.
-        if (scan is { Descending: true, Resume.IsEmpty: false } && new KeyBounds(start, end).IsEmpty)
-            Add("scan", KeyPermissions.Read, end, end);
-        if (scan is { TotalCount: true, Resume.IsEmpty: false }) Add("scan", KeyPermissions.Read, scan.Start, scan.End);
+        if (!position.Key.IsEmpty) Add("scan", KeyPermissions.Read, position.Key, position.Key);
     }
 
     /// <summary>

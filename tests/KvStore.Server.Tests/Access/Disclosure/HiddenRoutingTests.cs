@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
+using KvStore.Server.Keys;
 
 namespace KvStore.Server.Tests.Access.Disclosure;
 
@@ -75,6 +76,29 @@ public sealed class HiddenRoutingTests(UserCluster cluster) : IClassFixture<User
             var leaseGroup = new StateMachine.Leases.LeaseId(lease.Lease).Owner;
             return $"{history.Header.RangeId} {session.SessionGroup} {leaseGroup} {watch.Text}";
         }
+    }
+
+    [Fact]
+    public async Task A_resumed_scan_needs_permission_for_its_interval_and_its_position()
+    {
+        await CreateAsync("post", ["ann/"]);
+        var node = cluster.Dial(await cluster.AddAsync("resuming", On("post", "bob/")));
+        var own = new ScanRequest
+        {
+            Keyspace = "post", Start = ByteString.CopyFromUtf8("bob/"), End = ByteString.CopyFromUtf8("bob0"),
+            Resume = new ScanPosition(0, 0, "bob/a"u8.ToArray()).Encode(),
+        };
+        Assert.Equal(ErrorCode.Unspecified, (await AnyCall.MakeAsync(node, "Kv/Scan", own)).Code);
+
+        // Their errors would show on which side of the hidden bound the other tenant's key lies.
+        var other = ByteString.CopyFromUtf8("ann/a");
+        ScanRequest[] refused =
+        [
+            new(own) { Start = other, Revision = 1 },
+            new(own) { SortBy = SortTarget.Value, Resume = new ScanPosition(0, 0, other.Memory).Encode() },
+        ];
+        foreach (var scan in refused)
+            Assert.Equal(ErrorCode.PermissionDenied, (await AnyCall.MakeAsync(node, "Kv/Scan", scan)).Code);
     }
 
     private static KvPermission On(string keyspace, string prefix) =>
