@@ -138,8 +138,8 @@ internal sealed class MigrateCommand
         if ((await migrations.DescribeAsync(keyspace, token)).Protection >= needed) return;
 
         var problem = needed == KvKeyspaceProtection.Users
-            ? $"etcd has users, but keyspace '{keyspace}' has none, so any client could read the copy. Create users "
-                + "first, with 'kvctl user init' or 'etcdctl auth enable', or load etcd's own with 'kvctl etcd restore'"
+            ? $"etcd has users, but any client could read or back up the copy in keyspace '{keyspace}'. First set Tls "
+                + "= required on all nodes, and create users with 'kvctl user init' or 'etcdctl auth enable'"
             : $"etcd takes client certificates, but any client could read the copy in keyspace '{keyspace}'. Set Tls = "
                 + "required on all nodes first";
         throw new CommandException(ExitCode.Error,

@@ -33,7 +33,8 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
         {
             SecurityMode.Users or SecurityMode.EtcdRoot => KeyspaceProtection.Users,
             SecurityMode.Certificates => KeyspaceProtection.Certificates,
-            _ => gate.LastUsers.Protects(request.Keyspace) ? KeyspaceProtection.Users : KeyspaceProtection.None,
+            // Without TLS, every client can back up a keyspace, even if it has etcd users.
+            _ => KeyspaceProtection.None,
         };
         return status;
     }

@@ -227,8 +227,10 @@ public sealed class MigrateTests : IDisposable
         AssertFailed(1, "etcd has users", await scene.RunAsync(migrate));
         Assert.True(await scene.Cluster.Client.Cluster.Migrations.DescribeAsync("etcd") is { Id: 0, Keys: 0 });
 
+        // Without TLS, every client could still back up the copy.
         await EnableUsersAsync(new Auth.AuthClient(scene.Target));
-        Succeeded(await scene.RunAsync(migrate));
+        AssertFailed(1, "Tls = required", await scene.RunAsync(migrate));
+        Succeeded(await scene.RunAsync([.. migrate, "--unprotected"]));
 
         static async Task EnableUsersAsync(Auth.AuthClient auth)
         {
