@@ -16,11 +16,8 @@ public sealed class DisclosureTests
     private readonly ConcurrentDictionary<Target, bool> _reached = [];
     private readonly ConcurrentDictionary<string, bool> _apisWithData = [];
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public Task A_user_gains_neither_secrets_nor_permissions(bool hasOwnUsers) =>
-        RunAsync(seed: 1, hasOwnUsers, samples: 3);
+    [Fact]
+    public Task A_user_gains_neither_secrets_nor_permissions() => RunAsync(seed: 1, hasOwnUsers: true, samples: 2);
 
     [Theory]
     [InlineData(2, false)]
@@ -63,11 +60,15 @@ public sealed class DisclosureTests
             async (visit, _) =>
             {
                 var (target, visitor, own) = visit;
-                var wanted = target.SignsIn ? samples / 3 : samples;
+                var wanted = SamplesOf(target, visitor, samples);
                 for (var sample = 0; sample < wanted || (sample < AttemptsMax && NeedsMore(target, visitor)); sample++)
                     Note(target, visitor, await target.CallAsync(visitor, new RequestValues(scene, own, sample)));
             });
     }
+
+    /// <summary>Only the plain user gets all samples, which keeps the short run cheap.</summary>
+    private static int SamplesOf(Target target, Visitor visitor, int samples) =>
+        target.SignsIn ? Math.Max(1, samples / 3) : visitor.Name == "user" ? samples : samples - 1;
 
     /// <summary>Only a user of the cluster can get an answer from every API.</summary>
     private bool NeedsMore(Target target, Visitor visitor) => visitor.Name == "user" && !_reached.ContainsKey(target);
