@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using KvStore.Client;
 using KvStore.Client.Indexes;
-using KvStore.Client.Transactions;
 using KvStore.Metamorphic.WholeStack.World;
 
 namespace KvStore.Metamorphic.WholeStack.Workloads;
