@@ -16,8 +16,11 @@ public sealed class DisclosureTests
     private readonly ConcurrentDictionary<Target, bool> _reached = [];
     private readonly ConcurrentDictionary<string, bool> _apisWithData = [];
 
-    [Fact]
-    public Task A_user_gains_neither_secrets_nor_permissions() => RunAsync(seed: 1, hasOwnUsers: true, samples: 2);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task A_user_gains_neither_secrets_nor_permissions(bool hasOwnUsers) =>
+        RunAsync(seed: 1, hasOwnUsers, samples: 2);
 
     [Theory]
     [InlineData(2, false)]
