@@ -156,7 +156,8 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
         await ChartUsers.CreateAsync(_primary, default);
         await using var backup = Connect(_first, _authority.ClientOptions(_authority.MakeClient("backup")));
 
-        await new KvStandby(backup).CloseReplacedAsync("0123456789abcdef");
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(() => new KvStandby(backup).CloseAsync());
+        Assert.True(await backup.Cluster.Standby.CloseReplacedAsync("0123456789abcdef", generation: 1));
 
         var refusal = await Assert.ThrowsAnyAsync<KvException>(async () => await _primary.PutAsync("a", "1"));
         Assert.Equal(KvErrorReason.Standby, refusal.Reason);

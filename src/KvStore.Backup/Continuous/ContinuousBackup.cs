@@ -83,7 +83,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         var log = _log ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
         if (await PromotionMarker.FindAsync(storage, log.Last.ClusterId, cancellationToken).ConfigureAwait(false)
             is { } promotion)
-            throw await promotion.CloseSourceAsync(cluster.Role, storage, time, notices.Warn, cancellationToken)
+            throw await promotion.CloseSourceAsync(cluster.Role, log.Last, storage, notices.Warn, cancellationToken)
                 .ConfigureAwait(false);
         log.HasFullBackup = _monitor.Base is not null;
         try

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using KvStore.Backup.Catalog;
+using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
 using KvStore.Client;
@@ -48,15 +49,16 @@ internal sealed record PromotionMarker(string SourceClusterId, string SuccessorC
 
     /// <summary>Closes the replaced cluster, and returns the error with which its continuous backup stops.</summary>
     /// <exception cref="KvException">The cluster is unavailable, so the call must be repeated.</exception>
-    public async Task<KvBackupException> CloseSourceAsync(IKvStandby source, IBackupStorage storage, TimeProvider time,
-        Action<string> warn, CancellationToken cancellationToken)
+    public async Task<KvBackupException> CloseSourceAsync(IKvStandby source, SegmentManifest last,
+        IBackupStorage storage, Action<string> warn, CancellationToken cancellationToken)
     {
         var command = $"kvctl standby close --successor {SuccessorClusterId}";
         string state;
         try
         {
-            state = await TryCloseAsync(source, time, cancellationToken).ConfigureAwait(false)
-                ? "It is closed now" : $"If the old primary still runs, close it ({command})";
+            var isClosed = !WasRebuilt(last) && await source
+                .CloseReplacedAsync(SuccessorClusterId, Generation, cancellationToken).ConfigureAwait(false);
+            state = isClosed ? "It is closed now" : $"If the old primary still runs, close it ({command})";
         }
         catch (KvException e) when (e.IsTransient)
         {
@@ -72,24 +74,12 @@ internal sealed record PromotionMarker(string SourceClusterId, string SuccessorC
             + $"stop that standby, delete {storage.PathOf(Name)} and run kvctl standby reopen.");
     }
 
-    /// <returns>False if the client reaches another cluster than the replaced one, or if that is unknown.</returns>
-    private async Task<bool> TryCloseAsync(IKvStandby source, TimeProvider time, CancellationToken cancellationToken)
-    {
-        var role = await source.GetRoleAsync(cancellationToken).ConfigureAwait(false);
-        // A repeated switchover requires the fence under which it has closed the primary.
-        if (role is { Kind: KvClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 }) return true;
-
-        var isStandby = role.Kind is KvClusterRoleKind.Standby or KvClusterRoleKind.Promoting || role.IsTrial;
-        if (isStandby || role.PredecessorIds.Count >= Generation) return false;
-
-        var closed = role with
-        {
-            Kind = KvClusterRoleKind.ReadOnly, SuccessorClusterId = SuccessorClusterId,
-            Fence = RoleClaim.FenceAfter(role, time), Step = 0,
-        };
-        await source.SetRoleAsync(role, closed, cancellationToken).ConfigureAwait(false);
-        return true;
-    }
+    /// <summary>
+    /// Whether the source was restored or recovered after the recovery point, which continues its revisions at the time
+    /// in microseconds. A site that is rebuilt from a backup has the id and the generation of the replaced cluster.
+    /// </summary>
+    private bool WasRebuilt(SegmentManifest last) =>
+        last.Ranges.Exists(range => range.Through > (RecoveryPoint - DateTimeOffset.UnixEpoch).TotalMicroseconds);
 
     /// <summary>
     /// Checks a standby that still follows, and so has written no marker. A marker with its id comes from before the

@@ -110,7 +110,7 @@ internal sealed class RoleClaim
     }
 
     /// <summary>The clock keeps fences rising even if a recovery from quorum loss has lost the newest role.</summary>
-    public static ulong FenceAfter(KvClusterRole role, TimeProvider time) =>
+    private static ulong FenceAfter(KvClusterRole role, TimeProvider time) =>
         Math.Max(role.Fence, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << RandomBits)
         + 1 + (Ambient.NewId() % ((1UL << RandomBits) - 1));
 }

@@ -9,9 +9,6 @@ internal static class ChartUsers
     public const string Admin = "admin";
     private const string Backup = "backup", Metrics = "metrics";
 
-    /// <summary>The backup administers the cluster only to close it after its standby was promoted.</summary>
-    private const KvAdmin BackupPermissions = KvAdmin.Backups | KvAdmin.Cluster;
-
     public static IReadOnlyList<string> Names { get; } = [Admin, Backup, Metrics];
 
     /// <summary>Enables access control, and creates the users that are missing.</summary>
@@ -21,7 +18,7 @@ internal static class ChartUsers
             await client.Users.InitializeAsync(Admin, null, cancellationToken);
         var users = await client.Users.ListAsync(cancellationToken);
         var roles = await client.Roles.ListAsync(cancellationToken);
-        foreach (var (name, permission) in new[] { (Backup, BackupPermissions), (Metrics, KvAdmin.Metrics) })
+        foreach (var (name, permission) in new[] { (Backup, KvAdmin.Backups), (Metrics, KvAdmin.Metrics) })
         {
             if (users.Any(user => user.Name == name)) continue;
             if (roles.All(role => role.Name != name)) await client.Roles.AddAsync(name, cancellationToken);

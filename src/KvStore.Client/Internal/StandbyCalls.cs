@@ -29,6 +29,22 @@ internal sealed class StandbyCalls(KvClient client) : IKvStandby
             cancellationToken);
     }
 
+    public async Task<bool> CloseReplacedAsync(string successorClusterId, int generation,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(successorClusterId);
+        ArgumentOutOfRangeException.ThrowIfNegative(generation);
+
+        var request = new CloseReplacedRequest
+        {
+            SuccessorClusterId = successorClusterId, Generation = (uint)generation,
+        };
+        var response = await CallAsync("close_replaced",
+            (node, options) => new StandbyClient(node).CloseReplacedAsync(request, options), cancellationToken)
+            .ConfigureAwait(false);
+        return response.IsClosed;
+    }
+
     public Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<KvEntry> entries,
         CancellationToken cancellationToken = default)
     {

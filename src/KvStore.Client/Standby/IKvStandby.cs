@@ -19,6 +19,16 @@ public interface IKvStandby
     /// <exception cref="KvPreconditionFailedException">The role has changed since it was read.</exception>
     Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Closes a primary that a promoted standby has replaced. The call requires only the permission to make backups.
+    /// </summary>
+    /// <param name="successorClusterId">The id of the promoted standby.</param>
+    /// <param name="generation">The successor's number of predecessors. Only a primary with fewer is closed.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    /// <returns>Whether the cluster is closed for a successor, by this call or an earlier one.</returns>
+    Task<bool> CloseReplacedAsync(string successorClusterId, int generation,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <summary>Writes entries to a standby. If the call fails, some of them may have been written.</summary>
     /// <param name="keyspace">The keyspace of the entries.</param>
     /// <param name="fence">The current <see cref="KvClusterRole.Fence"/>.</param>

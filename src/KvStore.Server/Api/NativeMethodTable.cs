@@ -128,6 +128,7 @@ internal static class NativeMethodTable
             new(s => s.GetRole, Reads, StandbyAdmin, Long, Control, Receiver),
             new(s => s.SetRole, Writes, StandbyAdmin, Long, Control, Receiver),
             new(s => s.Replicate, Writes, StandbyAdmin, Long, Control, Receiver),
+            new(s => s.CloseReplaced, Writes, BackupAdmin, Long, Control, Receiver),
         ]);
 
     public static readonly ServiceMethods<ClusterService> Cluster = new(ApiKind.Native,

@@ -1,6 +1,8 @@
+using KvStore.Node;
 using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
@@ -11,6 +13,8 @@ namespace KvStore.Server.Backups;
 /// <summary>Implements kvstore.v1.Standby.</summary>
 internal sealed class StandbyService(StandbyOperations standby, ITimeSource time)
 {
+    private const int FenceClockShift = 16;
+
     /// <summary>Converts a role, without the follower's position.</summary>
     public static ClusterRole Describe(Stored.ClusterRoleRecord role) => new()
     {
@@ -57,6 +61,32 @@ internal sealed class StandbyService(StandbyOperations standby, ITimeSource time
         };
         await standby.SetRoleAsync(change, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new SetRoleResponse();
+    }
+
+    public async Task<CloseReplacedResponse> CloseReplaced(CloseReplacedRequest request, RequestContext context)
+    {
+        if (request.SuccessorClusterId.Length == 0)
+            throw NodeException.Invalid("successor_cluster_id: expected the id of the promoted standby");
+
+        var deadline = CallTimeLimit.Deadline(context, time);
+        var role = await standby.ReadRoleAsync(deadline).ConfigureAwait(false);
+        // A repeated switchover requires the fence under which it has closed the primary.
+        if (role is { Kind: Stored.ClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 })
+            return new CloseReplacedResponse { IsClosed = true };
+
+        var generation = Generations.Of(Describe(role));
+        if (generation <= Generations.Standby || generation >= request.Generation) return new CloseReplacedResponse();
+
+        // Fences follow the clock, so that they rise even if a recovery from quorum loss has lost the newest role.
+        var now = (ulong)Ambient.Time.GetUtcNow().ToUnixTimeMilliseconds() << FenceClockShift;
+        var closed = new Stored.ClusterRoleRecord(role)
+        {
+            Kind = Stored.ClusterRoleKind.ReadOnly, SuccessorClusterId = request.SuccessorClusterId,
+            Fence = Math.Max(role.Fence, now) + 1, Step = 0,
+        };
+        var change = new Stored.SetClusterRole { ExpectedFence = role.Fence, ExpectedStep = role.Step, Next = closed };
+        await standby.SetRoleAsync(change, deadline).ConfigureAwait(false);
+        return new CloseReplacedResponse { IsClosed = true };
     }
 
     public async Task<ReplicateResponse> Replicate(ReplicateRequest request, RequestContext context)

@@ -74,6 +74,21 @@ public sealed class StandbyPromotionTests
     }
 
     [Scenario]
+    public void An_old_marker_does_not_close_a_site_that_was_restored_after_the_recovery_point()
+    {
+        using var scene = new StandbyScene();
+        scene.Follow(5);
+        var point = scene.Role.AppliedUntil;
+        scene.Source.Save(2);
+        Done(scene.Primary.Changes.PrepareRestoreAsync(0, 0, [], new Dictionary<string, ulong>(), default));
+        scene.Source.Save(3);
+        scene.Promote(scene.Backup, new() { RecoveryPoint = point });
+
+        Assert.Throws<KvBackupException>(() => scene.Source.Save(1));
+        Assert.Equal(4, CountOpenRanges(scene.Source.World));
+    }
+
+    [Scenario]
     public void A_wiped_site_that_its_former_backup_has_closed_becomes_a_standby()
     {
         using var scene = new StandbyScene();

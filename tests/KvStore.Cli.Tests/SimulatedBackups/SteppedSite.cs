@@ -22,6 +22,9 @@ internal sealed class SteppedSite(SteppedCluster cluster, Notices notices) : IKv
     public Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken token) =>
         cluster.Step(() => _calls.SetRoleAsync(expected, role, token));
 
+    public Task<bool> CloseReplacedAsync(string successorClusterId, int generation, CancellationToken token) =>
+        cluster.Step(() => _calls.CloseReplacedAsync(successorClusterId, generation, token));
+
     /// <summary>Writes one key per step, so that a fault can leave one second's writes partly applied.</summary>
     public async Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<KvEntry> entries,
         CancellationToken token)
