@@ -103,7 +103,11 @@ public sealed class KvNode : IDisposable
         try
         {
             options = options.Of(directory.Identity.Node);
-            options = options with { Own = options.Founders.FirstOrDefault(founder => founder.Id == options.Id) };
+            options = options with
+            {
+                Own = options.Founders.FirstOrDefault(founder => founder.Id == options.Id),
+                BootstrapToken = directory.Identity.FindBootstrapToken(options.Token, options.Founders),
+            };
             return Open(options, services, directory, random, logger);
         }
         catch

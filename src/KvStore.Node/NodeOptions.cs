@@ -21,6 +21,11 @@ public sealed record NodeOptions
     /// A secret that all initial members share. Together with their list, it determines the cluster id.
     /// </summary>
     public required string Token { get; init; }
+    /// <summary>
+    /// Whether a new data directory gets a cluster id of its own, because unrelated nodes may have the same
+    /// <see cref="Token"/> and <see cref="Founders"/>. It requires that this node is the only initial member.
+    /// </summary>
+    public bool NeedsUniqueClusterId { get; init; }
     /// <inheritdoc cref="NodeDescriptor.EtcdPorts"/>
     public string EtcdPorts { get; init; } = "";
     /// <summary>
@@ -56,7 +61,10 @@ public sealed record NodeOptions
         Founders = [.. Founders.Select(founder => founder.Id == NodeId.None ? founder with { Id = id } : founder)],
     };
 
-    internal BootstrapSettings Founding => new(Token, Founders, DataGroups, ReplicasPerGroup);
+    /// <summary>The result of <see cref="Startup.NodeIdentity.FindBootstrapToken"/> for the open directory.</summary>
+    internal string? BootstrapToken { get; init; }
+
+    internal BootstrapSettings Founding => new(BootstrapToken ?? Token, Founders, DataGroups, ReplicasPerGroup);
     /// <summary>After a node has been unresponsive for this long, its replicas are moved to other nodes.</summary>
     public TimeSpan ReplaceSilentAfter { get; init; } = TimeSpan.FromMinutes(30);
     /// <summary>A pending replica move is cancelled if its target node has been unresponsive for this long.</summary>

@@ -125,7 +125,7 @@ internal static class BootstrapSettingsCheck
     }
 
     private static bool Names(string token, IReadOnlyList<InitialNode> founders, NodeIdentity identity) =>
-        ClusterId.Compute(token, founders).Span.SequenceEqual(identity.ClusterId.Span);
+        identity.FindBootstrapToken(token, founders) is not null;
 
     /// <summary>
     /// Returns the map from the meta group's checkpoint or from the log after it, or null if the first start has not

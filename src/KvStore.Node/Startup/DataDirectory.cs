@@ -1,6 +1,5 @@
 using System.Globalization;
 using KvStore.Raft;
-using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Node.Startup;
@@ -123,9 +122,7 @@ internal sealed class DataDirectory : IDisposable
             throw new NodeStartException(
                 $"node {options.Id} is not in 'founders': correct the node id, or use 'join' to add the node to a "
                 + "running cluster");
-        identity =
-            new NodeIdentity(ClusterId.Compute(options.Token, options.Founders), options.Id,
-                NodeIdentity.DrawIncarnation(random));
+        identity = NodeIdentity.OfInitialMember(options, NodeIdentity.DrawIncarnation(random));
         identity.Write(fileSystem, path);
         return identity;
     }

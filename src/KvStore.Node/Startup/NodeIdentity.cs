@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Node.Startup;
@@ -36,6 +37,24 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
 
     /// <summary>The id that seeds the checksums of the node's WAL.</summary>
     internal ulong WalId => BinaryPrimitives.ReadUInt64LittleEndian(Incarnation.Span);
+
+    /// <summary>Returns the identity of an initial member's new directory.</summary>
+    internal static NodeIdentity OfInitialMember(NodeOptions options, ReadOnlyMemory<byte> incarnation)
+    {
+        var token = options.NeedsUniqueClusterId ? UniqueToken(options.Token, incarnation) : options.Token;
+        return new(StateMachine.Placement.ClusterId.Compute(token, options.Founders), options.Id, incarnation);
+    }
+
+    /// <summary>
+    /// Returns the text from which the cluster id was computed, or null if the cluster was bootstrapped with another
+    /// token or other initial members.
+    /// </summary>
+    internal string? FindBootstrapToken(string token, IReadOnlyList<InitialNode> founders) =>
+        Array.Find([token, UniqueToken(token, Incarnation)],
+            each => StateMachine.Placement.ClusterId.Compute(each, founders).Span.SequenceEqual(ClusterId.Span));
+
+    private static string UniqueToken(string token, ReadOnlyMemory<byte> incarnation) =>
+        $"{token}/{Convert.ToHexStringLower(incarnation.Span)}";
 
     /// <summary>Reads the identity, or returns null if the directory has none yet.</summary>
     /// <exception cref="NodeStartException">The file is corrupt.</exception>

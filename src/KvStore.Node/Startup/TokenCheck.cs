@@ -77,7 +77,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
     }
 
     private bool GivesClusterId(IReadOnlyList<InitialNode> founders) =>
-        ClusterId.Compute(options.Token, founders).Span.SequenceEqual(directory.Identity.ClusterId.Span);
+        directory.Identity.FindBootstrapToken(options.Token, founders) is not null;
 
     private NodeStartException Refusal() => new(
         $"the data directory {directory.Path} belongs to another cluster: both 'Token' and the peer addresses have "

@@ -1,3 +1,4 @@
+using System.Net;
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
@@ -20,6 +21,7 @@ internal static class NodeOptionsMapping
             }],
         DataDirectory = settings.DataDirectory,
         Token = settings.Token,
+        NeedsUniqueClusterId = MayShareSettings(settings),
         SeparateFromCluster = settings.SeparateFromCluster,
         DataGroups = settings.DataGroups,
         ReplicasPerGroup = settings.ReplicasPerGroup,
@@ -60,6 +62,18 @@ internal static class NodeOptionsMapping
         HistoryRevisionsKept = (ulong)settings.HistoryRevisionsKept,
         BackupHistoryBytesMax = (long)settings.BackupHistoryMebibytesMax << 20,
     };
+
+    /// <summary>
+    /// Whether a node runs alone with a peer address that other machines can have too, as every container does. Clients
+    /// could not tell such nodes apart by an id that only the settings determine.
+    /// </summary>
+    private static bool MayShareSettings(KvStoreServerOptions settings)
+    {
+        if (settings.Founders.Count > 0 || IPAddress.IsLoopback(settings.ClientEndPoint.Address)) return false;
+
+        return !AddressText.CanBeDialled(settings.PeerAddress)
+            || IPAddress.IsLoopback(AddressText.EndPointOf(settings.PeerAddress).Address);
+    }
 
     /// <summary>The node's own settings <c>Zone</c> and <c>Region</c> override those of its entry.</summary>
     private static InitialNode InitialNodeOf(FounderOptions entry, KvStoreServerOptions settings)

@@ -28,6 +28,31 @@ public class BootstrapSettingsCheckTests
     }
 
     [Fact]
+    public void Lone_nodes_with_equal_settings_get_their_own_cluster_ids_and_keep_them()
+    {
+        Assert.NotEqual(ClusterIdOf(seed: 1), ClusterIdOf(seed: 2));
+
+        static byte[] ClusterIdOf(ulong seed)
+        {
+            using var cluster = new VirtualCluster(seed, 1);
+            var node = cluster.Nodes[0];
+            node.Configure = options => options with { NeedsUniqueClusterId = true };
+            node.Start();
+            var id = node.Node.ClusterId.ToArray();
+
+            // The first restart precedes the first cluster map.
+            for (var restart = 0; restart < 2; restart++)
+            {
+                node.Kill();
+                node.Start();
+                cluster.WaitUntilReady();
+                Assert.Equal(id, cluster.Map.ClusterId.ToArray());
+            }
+            return id;
+        }
+    }
+
+    [Fact]
     public void A_first_start_takes_less_than_three_seconds()
     {
         using var cluster = new VirtualCluster(3);

@@ -18,6 +18,21 @@ public sealed class OptionsReaderTests : IDisposable
         Assert.Single(options.ToNodeOptions().Founders);
     }
 
+    [Theory]
+    [InlineData("0.0.0.0:7101", "0.0.0.0:7201", true)]
+    [InlineData("10.0.0.1:7101", "127.0.0.1:7201", true)]
+    [InlineData("10.0.0.1:7101", "10.0.0.1:7201", false)]
+    [InlineData("kv1.example:7101", "kv1.example:7201", false)]
+    [InlineData("127.0.0.1:7101", "127.0.0.1:7201", false)]
+    public void A_lone_node_needs_a_unique_cluster_id_if_other_machines_can_have_its_peer_address(string client,
+        string peer, bool isNeeded)
+    {
+        var options = KvStoreServerOptionsReader.Read(
+            [$"--ClientAddress={client}", $"--PeerAddress={peer}", "--Insecure=true"], new Hashtable());
+
+        Assert.Equal(isNeeded, options.ToNodeOptions().NeedsUniqueClusterId);
+    }
+
     [Fact]
     public void The_command_line_wins_over_the_environment_and_that_over_the_file()
     {
