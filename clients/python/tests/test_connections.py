@@ -95,7 +95,9 @@ def test_a_failover_is_logged_without_keys(url: str, refusing: str, caplog: pyte
     caplog.set_level(logging.DEBUG)
     with kvstore.Client([refusing, url], spread=False, attempt_timeout=30) as kv:
         kv.get("secret")
-    [message] = caplog.messages
+    assert "secret" not in caplog.text
+    # The client also asks the failed endpoint for its cluster, in the background.
+    [message] = [each for each in caplog.messages if "did not list the nodes" not in each]
     assert message.startswith(f"Node http://{refusing} has failed (ConnectionRefusedError")
     assert message.endswith(f"Failing over to {url}.")
 
