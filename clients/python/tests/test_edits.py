@@ -54,8 +54,8 @@ def edited(kv: kvstore.Client, name: str) -> Edit:
     return run
 
 
-def test_an_element_keeps_its_undeclared_fields_when_its_id_changes(edited: Edit) -> None:
-    stored = [{"id": "draft-1", "sku": "a", "price": 2}]
+def test_an_element_keeps_its_undeclared_fields_when_it_gets_an_id(edited: Edit) -> None:
+    stored = [{"id": "", "sku": "a", "price": 2}]
     assert edited(stored, list[Line], lambda _: [Line("L-1", "a")]) == [{"id": "L-1", "sku": "a", "price": 2}]
 
 

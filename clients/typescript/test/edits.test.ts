@@ -14,8 +14,8 @@ async function edited<T>(stored: unknown, codec: Codec<T>, edit: Edit<T>): Promi
   return kv.getJson(key);
 }
 
-test("an element keeps its undeclared fields when its id changes", async () => {
-  expect(await edited([{ id: "draft-1", sku: "a", price: 2 }], Lines, ([line]) => [{ ...line, id: "L-1" }]))
+test("an element keeps its undeclared fields when it gets an id", async () => {
+  expect(await edited([{ id: "", sku: "a", price: 2 }], Lines, ([line]) => [{ ...line, id: "L-1" }]))
     .toEqual([{ id: "L-1", sku: "a", price: 2 }]);
 });
 

@@ -10,9 +10,9 @@ public sealed partial class EditTests(SingleNode node) : SharedNode(node)
     private const string Twins = """[{"sku":"a","price":2},{"sku":"a","price":3}]""";
 
     [Fact]
-    public async Task An_element_keeps_its_undeclared_fields_when_its_id_changes() => Assert.Equal(
+    public async Task An_element_keeps_its_undeclared_fields_when_it_gets_an_id() => Assert.Equal(
         """[{"id":"L-1","sku":"a","price":2}]""",
-        await EditAsync<Line[]>("""[{"id":"draft-1","sku":"a","price":2}]""", lines => [lines[0] with { Id = "L-1" }]));
+        await EditAsync<Line[]>("""[{"id":"","sku":"a","price":2}]""", lines => [lines[0] with { Id = "L-1" }]));
 
     [Fact]
     public async Task A_copy_with_another_text_keeps_the_undeclared_fields_in_its_place() => Assert.Equal(

@@ -23,6 +23,9 @@ class Matching:
         self._match_values()
         self._match_only_change(has_moved)
 
+        self._drop_contradicted_ids()
+        self._drop_shifted_values()
+
     def gone(self) -> list[Node]:
         kept = set(self.sources.values())
         return [source for source in self._old if source not in kept]
@@ -71,8 +74,38 @@ class Matching:
             return
 
         source, item = gone[0], added[0]
-        if source.step == item.step and not source.is_reused and not has_moved(source, item):
+        is_in_place = source.step == item.step and not source.is_reused
+        if is_in_place and not _may_be_replaced(source, item) and not has_moved(source, item):
             self.sources[item] = source
+
+    def _drop_contradicted_ids(self) -> None:
+        """An edit that passes the content of one id to another may have renumbered copies."""
+        changed = {item: old for item, old in self.sources.items() if not item.origin and item.content != old.content}
+        vacated = [*(source for source in self.gone() if not source.is_reused), *changed.values()]
+        old_contents = {source.content for source in vacated}
+        new_contents = {item.content for item in (*self.added(), *changed)}
+
+        for item, source in changed.items():
+            if item.content in old_contents or source.content in new_contents:
+                del self.sources[item]
+
+    def _drop_shifted_values(self) -> None:
+        """Among changes in place, a copy can get the former value of another element by chance."""
+        if len(self._old) != len(self._new) or not self.added():
+            return
+
+        for item, source in list(self.sources.items()):
+            if not item.origin and not item.id and item.step != source.step:
+                del self.sources[item]
+
+
+def _may_be_replaced(old: Node, successor: Node) -> bool:
+    """Whether an element has another id, or has several members of which none is unchanged."""
+    if old.id and successor.id:
+        return old.id != successor.id
+
+    members = {(name, member.text) for name, member in old.members.items() if member.json is not None}
+    return len(members) > 1 and members.isdisjoint((name, member.text) for name, member in successor.members.items())
 
 
 def _is_unchanged(source: Node, item: Node) -> bool:

@@ -1,5 +1,6 @@
 """The JSON of a model as a tree, which links each value to its stored form and to the program's object."""
 
+import functools
 from collections.abc import Iterator
 from typing import Any
 
@@ -57,6 +58,11 @@ class Node:
         """The JSON of the member `id`, or empty if it is missing or blank."""
         text = next((member.text for name, member in self.members.items() if name.lower() == "id"), b"")
         return b"" if text in _BLANKS else text
+
+    @functools.cached_property
+    def content(self) -> frozenset[tuple[str, bytes]]:
+        """The names and the JSON of the members other than `id`."""
+        return frozenset((name, member.text) for name, member in self.members.items() if name.lower() != "id")
 
     @property
     def stored(self) -> Any:

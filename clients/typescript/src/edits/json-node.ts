@@ -21,6 +21,7 @@ export class JsonNode {
   /** In the root before the edit: the stored record. */
   record: unknown;
   #text: string | undefined;
+  #content: string | undefined;
   #storedItems: unknown[] | undefined;
 
   /** @param step The name or the position of the value in its parent. */
@@ -49,6 +50,12 @@ export class JsonNode {
   get id(): string {
     const text = [...this.members].find(([name]) => name.toLowerCase() === "id")?.[1].text ?? "";
     return blanks.has(text) ? "" : text;
+  }
+
+  /** The members other than `id`, as a text for comparisons. */
+  get content(): string {
+    return this.#content ??= [...this.members].filter(([name]) => name.toLowerCase() !== "id")
+      .map(([name, member]) => `${name}:${member.text}`).sort().join();
   }
 
   /** Before the edit: the value as it is stored, or undefined if it has no stored form. */

@@ -17,6 +17,9 @@ export class Matching {
     this.#matchIds();
     this.#matchValues();
     this.#matchOnlyChange(hasMoved);
+
+    this.#dropContradictedIds();
+    this.#dropShiftedValues();
   }
 
   gone(): JsonNode[] {
@@ -78,8 +81,36 @@ export class Matching {
     const item = single(this.added());
     if (this.old.length !== this.current.length || !source || !item) return;
 
-    if (source.step === item.step && !source.isReused && !hasMoved(source, item)) this.sources.set(item, source);
+    const isInPlace = source.step === item.step && !source.isReused;
+    if (isInPlace && !mayBeReplaced(source, item) && !hasMoved(source, item)) this.sources.set(item, source);
   }
+
+  /** An edit that passes the content of one id to another may have renumbered copies. */
+  #dropContradictedIds(): void {
+    const changed = new Map([...this.sources].filter(([item, old]) => !item.origin && item.content !== old.content));
+    const vacated = [...this.gone().filter(source => !source.isReused), ...changed.values()];
+    const oldContents = new Set(vacated.map(source => source.content));
+    const newContents = new Set([...this.added(), ...changed.keys()].map(item => item.content));
+
+    for (const [item, source] of changed)
+      if (oldContents.has(item.content) || newContents.has(source.content)) this.sources.delete(item);
+  }
+
+  /** Among changes in place, a copy can get the former value of another element by chance. */
+  #dropShiftedValues(): void {
+    if (this.old.length !== this.current.length || this.added().length === 0) return;
+
+    for (const [item, source] of this.sources)
+      if (!item.origin && !item.id && item.step !== source.step) this.sources.delete(item);
+  }
+}
+
+/** Whether an element has another id, or has several members of which none is unchanged. */
+function mayBeReplaced(old: JsonNode, successor: JsonNode): boolean {
+  if (old.id && successor.id) return old.id !== successor.id;
+
+  const members = [...old.members].filter(([, member]) => member.json !== null);
+  return members.length > 1 && members.every(([name, member]) => member.text !== successor.members.get(name)?.text);
 }
 
 export function zip(firsts: JsonNode[], seconds: JsonNode[]): [JsonNode, JsonNode][] {

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace KvStore.Client.Internal.Edits;
 
 /// <summary>
@@ -20,6 +22,9 @@ internal sealed class ElementMatching
         MatchIds();
         MatchValues();
         MatchOnlyChange(hasMoved);
+
+        DropContradictedIds();
+        DropShiftedValues();
     }
 
     /// <summary>The old element for each new one.</summary>
@@ -33,6 +38,16 @@ internal sealed class ElementMatching
     private static Dictionary<string, ModelNode> ByUniqueId(ModelNode[] elements) => elements
         .Where(element => element.Id is not null).GroupBy(element => element.Id!)
         .Where(holders => holders.Count() == 1).ToDictionary(holders => holders.Key, holders => holders.Single());
+
+    /// <summary>Whether an element has another id, or has several members of which none is unchanged.</summary>
+    private static bool MayBeReplaced(ModelNode old, ModelNode successor)
+    {
+        if (old.Id is not null && successor.Id is not null) return old.Id != successor.Id;
+
+        var members = old.Members.Values.Where(member => member.Kind != JsonValueKind.Null).ToList();
+        return members.Count > 1
+            && members.TrueForAll(member => member.Text != successor.Members.GetValueOrDefault(member.Name)?.Text);
+    }
 
     private void MatchObjects()
     {
@@ -86,6 +101,29 @@ internal sealed class ElementMatching
     {
         if (_old.Length != _current.Length || FindGone() is not [var source] || FindAdded() is not [var item]) return;
 
-        if (source.Position == item.Position && !source.IsReused && !hasMoved(source, item)) Sources[item] = source;
+        var isInPlace = source.Position == item.Position && !source.IsReused;
+        if (isInPlace && !MayBeReplaced(source, item) && !hasMoved(source, item)) Sources[item] = source;
+    }
+
+    /// <summary>An edit that passes the content of one id to another may have renumbered copies.</summary>
+    private void DropContradictedIds()
+    {
+        var changed = Sources.Where(pair => pair.Key.Origin is null && pair.Key.Content != pair.Value.Content).ToList();
+        var vacated = FindGone().Where(source => !source.IsReused).Concat(changed.Select(pair => pair.Value));
+        var arrived = FindAdded().Concat(changed.Select(pair => pair.Key));
+        var oldContents = vacated.Select(source => source.Content).ToHashSet();
+        var newContents = arrived.Select(item => item.Content).ToHashSet();
+
+        foreach (var (item, source) in changed)
+            if (oldContents.Contains(item.Content) || newContents.Contains(source.Content)) Sources.Remove(item);
+    }
+
+    /// <summary>Among changes in place, a copy can get the former value of another element by chance.</summary>
+    private void DropShiftedValues()
+    {
+        if (_old.Length != _current.Length || FindAdded() is []) return;
+
+        foreach (var (item, source) in Sources.ToList())
+            if (item is { Origin: null, Id: null } && item.Position != source.Position) Sources.Remove(item);
     }
 }

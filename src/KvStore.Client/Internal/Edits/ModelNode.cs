@@ -13,6 +13,7 @@ internal sealed class ModelNode
     private ILookup<string, JsonProperty>? _storedMembers;
     private JsonElement[]? _storedItems;
     private string? _text;
+    private string? _content;
 
     public ModelNode(JsonElement json, ModelNode? parent = null, string name = "", int position = -1)
     {
@@ -69,9 +70,12 @@ internal sealed class ModelNode
     public string Text => _text ??= Json.GetRawText();
 
     /// <summary>The JSON of the member <c>id</c>, or null if it is missing or has the value of an unset one.</summary>
-    public string? Id =>
-        Members.Values.FirstOrDefault(member => member.Name.Equals("id", StringComparison.OrdinalIgnoreCase))?.Text
-            is { } id and not ("null" or "0" or "\"\"" or "\"00000000-0000-0000-0000-000000000000\"") ? id : null;
+    public string? Id => Members.Values.FirstOrDefault(member => member.IsId)?.Text
+        is { } id and not ("null" or "0" or "\"\"" or "\"00000000-0000-0000-0000-000000000000\"") ? id : null;
+
+    /// <summary>The members other than <c>id</c>, as a text for comparisons.</summary>
+    public string Content => _content ??=
+        string.Join(',', Members.Values.Where(member => !member.IsId).Select(member => $"{member.Name}:{member.Text}"));
 
     /// <summary>Before the edit: the value as it is stored. It is undefined if the value has no stored form.</summary>
     public JsonElement Stored =>
@@ -83,6 +87,8 @@ internal sealed class ModelNode
     public JsonElement[] StoredItems => _storedItems ??= AlignStoredItems();
 
     public bool IsFullyDeclared => Walk().TrueForAll(node => node.FindOwnUndeclared() is null);
+
+    private bool IsId => Name.Equals("id", StringComparison.OrdinalIgnoreCase);
 
     /// <exception cref="UnclearElementException">
     /// A part that the result does not continue has a stored member that the model lacks.
