@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.ObjectModel;
 using System.Numerics;
 using System.Text.Json;
@@ -51,10 +52,35 @@ public sealed partial class LosslessValueTests
         Assert.Equal(new Dog(100), serializer.Deserialize<Dog>(serializer.Serialize(new Dog(100))));
     }
 
+    [Theory]
+    [MemberData(nameof(Serializers))]
+    public void A_number_that_JSON_lacks_is_refused_with_its_path(string kind)
+    {
+        AssertRefused(SerializerOf(kind), new Gauge(double.NaN, []), "$.Ratio");
+        AssertRefused(SerializerOf(kind), new Gauge(1, [float.NegativeInfinity]), "$.Samples");
+    }
+
+    [Theory]
+    [MemberData(nameof(Serializers))]
+    public void A_value_without_hidden_state_is_written_only_once(string kind)
+    {
+        SerializerOf(kind).Serialize(new Counted { Names = ["a"] });
+
+        Assert.Equal(1, Counted.TakeWrites());
+    }
+
+    [Fact]
+    public void A_context_that_was_generated_only_for_serialization_still_writes() => Assert.Equal(
+        """{"Text":"a"}""", new KvJsonSerializer(OutboundJson.Default).Serialize(new Note { Text = "a" }).ToString());
+
+    [Fact]
+    public void A_collection_that_counts_its_own_elements_is_not_refused() =>
+        Assert.Equal("[1]", KvJsonSerializer.Default.Serialize(new Ring()).ToString());
+
     [Fact]
     public void A_member_of_the_type_object_keeps_the_fields_of_its_content() => Assert.Equal(
-        """{"point":{"x":1,"y":2}}""",
-        KvJsonSerializer.Default.Serialize(new Dictionary<string, object> { ["point"] = new Vector2(1, 2) }).ToString());
+        """{"at":{"x":1,"y":2}}""",
+        KvJsonSerializer.Default.Serialize(new Dictionary<string, object> { ["at"] = new Vector2(1, 2) }).ToString());
 
     [Fact]
     public void Computed_and_ignored_members_are_not_refused()
@@ -137,6 +163,26 @@ public sealed partial class LosslessValueTests
 
     internal sealed record Editor(Stack<int> Undo);
 
+    internal sealed record Gauge(double Ratio, float[] Samples);
+
+    internal sealed class Counted : Entity, IJsonOnSerializing
+    {
+        private static int _writes;
+
+        public List<string> Names { get; set; } = [];
+
+        public int Size => Names.Count;
+
+        public static int TakeWrites() => Interlocked.Exchange(ref _writes, 0);
+
+        public void OnSerializing() => Interlocked.Increment(ref _writes);
+    }
+
+    public class Note
+    {
+        public string? Text { get; set; }
+    }
+
     internal record Animal;
 
     internal sealed record Dog(int Tricks) : Animal;
@@ -164,6 +210,15 @@ public sealed partial class LosslessValueTests
         public bool IsHidden => Secret is not null;
     }
 
+    private sealed class Ring : IEnumerable<int>
+    {
+        public int Count { get; private set; } = 1;
+
+        public IEnumerator<int> GetEnumerator() => Enumerable.Range(1, Count).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+
     private sealed class Colliding
     {
         public string name = "";
@@ -181,5 +236,11 @@ public sealed partial class LosslessValueTests
     [JsonSerializable(typeof(Home))]
     [JsonSerializable(typeof(Dog))]
     [JsonSerializable(typeof(Shape))]
+    [JsonSerializable(typeof(Gauge))]
+    [JsonSerializable(typeof(Counted))]
     private sealed partial class LosslessJson : JsonSerializerContext;
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Serialization)]
+    [JsonSerializable(typeof(Note))]
+    private sealed partial class OutboundJson : JsonSerializerContext;
 }

@@ -51,6 +51,7 @@ internal sealed class RecordCommands(Connection connection)
         await StoreAsync(key, "Field", new Wallet { Field = 100 }, wallet => wallet.Field),
         await StoreAsync(key, "Balance", new Wallet().Deposit(100), wallet => wallet.Balance),
         await StoreAsync(key, "Coins", new Wallet { Coins = { 100 } }, wallet => wallet.Coins.Sum()),
+        await StoreAsync(key, "Ratio", new { Ratio = double.NaN }, _ => null),
         await StoreAsync<Wallet>(key, "Bonus", new GiftWallet { Bonus = 100 }, wallet => (wallet as GiftWallet)?.Bonus),
     ];
 

@@ -74,7 +74,9 @@ internal sealed class JsonContracts
             return new ValueContract(survey.NeedsOwnContract ? _writing.GetTypeInfo(type) : original,
                 survey.DoubtfulMembers.Count > 0 ? _reading : [_readingOriginal])
             {
-                DoubtfulMembers = survey.DoubtfulMembers, Refusal = survey.Refusal,
+                DoubtfulMembers = survey.DoubtfulMembers,
+                NeedsRoundTrip = survey.NeedsRoundTrip,
+                Refusal = survey.Refusal,
             };
         }
         catch (Exception e) when (e is InvalidOperationException or NotSupportedException)

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -12,14 +13,24 @@ namespace KvStore.Client.Internal.Values;
 /// <summary>Finds the parts of a type, at any depth, that the default contracts would lose.</summary>
 internal sealed class TypeSurvey
 {
+    private const BindingFlags OwnFields =
+        BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+
     private static readonly Type[] Stacks =
     [
         typeof(Stack), typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>),
     ];
 
+    /// <summary>The scalar types that have no <see cref="TypeCode"/>.</summary>
+    private static readonly Type[] Scalars =
+        [typeof(Guid), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan)];
+
     private readonly JsonSerializerOptions _original;
     private readonly JsonSerializerOptions _withFields;
     private readonly HashSet<Type> _visited = [];
+
+    /// <summary>Native AOT does not list all fields of a type, so any type may have hidden state there.</summary>
+    private bool _mayHideState = !RuntimeFeature.IsDynamicCodeSupported;
 
     public TypeSurvey(Type type, JsonSerializerOptions original, JsonSerializerOptions withFields)
     {
@@ -34,6 +45,12 @@ internal sealed class TypeSurvey
     /// <summary>The fields and the members without a setter: their names in the source, by their JSON names.</summary>
     public Dictionary<string, string> DoubtfulMembers { get; } = [];
 
+    /// <summary>
+    /// Whether only reading a value back can show that it is stored whole. If a read sets every field, the computed
+    /// members follow from them.
+    /// </summary>
+    public bool NeedsRoundTrip => DoubtfulMembers.Count > 0 && _mayHideState;
+
     /// <summary>The reason for which no value of the type can be written, or null.</summary>
     public string? Refusal { get; private set; }
 
@@ -41,10 +58,38 @@ internal sealed class TypeSurvey
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A trimmed property holds no data.")]
     private static PropertyInfo? FindOwnProperty(Type collection) =>
         Array.Find(collection.GetProperties(BindingFlags.Public | BindingFlags.Instance), property =>
-            property is { CanWrite: true, Name: not "Capacity" }
+            property is { CanWrite: true, Name: not "Capacity" } and not { Name: "Count", SetMethod.IsPublic: false }
             && property.GetIndexParameters().Length == 0
             && property.DeclaringType?.Namespace?.StartsWith("System.", StringComparison.Ordinal) != true
             && !property.IsDefined(typeof(JsonIgnoreAttribute)));
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A trimmed field holds no data.")]
+    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
+        type is null ? [] : type.GetFields(OwnFields).Concat(FieldsOf(type.BaseType));
+
+    /// <summary>
+    /// Whether the context was generated only for serialization, so that a modified contract cannot write the type.
+    /// Such a contract looks like that of a type without members until it is used.
+    /// </summary>
+    private static bool IsOpaque(JsonTypeInfo contract)
+    {
+        if (contract.Properties.Count > 0 || contract.Type.IsAbstract) return false;
+        if (contract.CreateObject is not { } create) return true;
+
+        try
+        {
+            JsonSerializer.Serialize(Stream.Null, create(), contract);
+            return false;
+        }
+        catch (InvalidOperationException)
+        {
+            return true;
+        }
+    }
+
+    private static bool Stores(JsonPropertyInfo member, FieldInfo field) =>
+        member.AttributeProvider is MemberInfo source && source.DeclaringType == field.DeclaringType
+        && (field.Name == source.Name || field.Name == $"<{source.Name}>k__BackingField");
 
     private static IEnumerable<Type> ElementTypesOf(Type collection)
     {
@@ -61,6 +106,7 @@ internal sealed class TypeSurvey
         if (!_visited.Add(type) || !_original.TryGetTypeInfo(type, out var info)) return;
 
         NeedsOwnContract |= type == typeof(object);
+        _mayHideState |= type == typeof(object);
         if (info.Kind == JsonTypeInfoKind.Object) VisitMembers(info);
         else if (info.Kind != JsonTypeInfoKind.None) VisitCollection(type, place);
 
@@ -69,10 +115,12 @@ internal sealed class TypeSurvey
 
     private void VisitMembers(JsonTypeInfo original)
     {
-        var members = _withFields.GetTypeInfo(original.Type).Properties;
-        // A context that was generated only for serialization describes no members, and cannot be modified.
-        var isOpaque = members.Count == 0 && original is { CreateObject: null, Type.IsAbstract: false };
-        NeedsOwnContract |= !original.Type.IsSealed && !isOpaque;
+        var contract = _withFields.GetTypeInfo(original.Type);
+        var members = contract.Properties;
+        NeedsOwnContract |= !original.Type.IsSealed && !IsOpaque(contract);
+
+        var restored = members.Where(member => IsRestored(member, original)).ToList();
+        _mayHideState |= FieldsOf(original.Type).Any(field => !restored.Exists(member => Stores(member, field)));
 
         foreach (var member in members.Where(member => member.Get is not null))
         {
@@ -83,6 +131,18 @@ internal sealed class TypeSurvey
             if (isField || HiddenSetters.IsMissing(member)) DoubtfulMembers.TryAdd(member.Name, name);
             if (member.CustomConverter is null && !member.IsExtensionData) Visit(member.PropertyType, name);
         }
+    }
+
+    /// <summary>A read skips fields and hidden setters if one has an unreadable type, which no scalar has.</summary>
+    private static bool IsRestored(JsonPropertyInfo member, JsonTypeInfo original)
+    {
+        if (member.Get is null) return false;
+        if (original.Properties.Any(known => known.Name == member.Name && known.Set is not null)) return true;
+
+        var type = Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType;
+        var isScalar = Type.GetTypeCode(type) != TypeCode.Object || Scalars.Contains(type);
+        var isRead = member.Set is not null || HiddenSetters.IsMissing(member);
+        return isScalar && isRead && member.CustomConverter is null;
     }
 
     private void VisitCollection(Type type, string place)

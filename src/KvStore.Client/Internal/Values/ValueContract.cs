@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace KvStore.Client.Internal.Values;
@@ -15,6 +16,9 @@ internal sealed class ValueContract(JsonTypeInfo writing, JsonSerializerOptions[
     /// <inheritdoc cref="TypeSurvey.DoubtfulMembers"/>
     public IReadOnlyDictionary<string, string> DoubtfulMembers { get; init; } = new Dictionary<string, string>();
 
+    /// <inheritdoc cref="TypeSurvey.NeedsRoundTrip"/>
+    public bool NeedsRoundTrip { get; init; }
+
     /// <inheritdoc cref="TypeSurvey.Refusal"/>
     public string? Refusal { get; init; }
 
@@ -23,8 +27,8 @@ internal sealed class ValueContract(JsonTypeInfo writing, JsonSerializerOptions[
     {
         if (Refusal is not null) throw new NotSupportedException($"{Refusal} {UpgradeHint}");
 
-        var written = ToJson(value);
-        if (DoubtfulMembers.Count > 0 && Rewrite<T>(written) is { } copied && !copied.AsSpan().SequenceEqual(written))
+        var written = ToFiniteJson(value);
+        if (NeedsRoundTrip && Rewrite<T>(written) is { } copied && !copied.AsSpan().SequenceEqual(written))
             RequireSameMembers(written, copied, ToJson(value));
         return written;
     }
@@ -48,6 +52,34 @@ internal sealed class ValueContract(JsonTypeInfo writing, JsonSerializerOptions[
     }
 
     private byte[] ToJson<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, (JsonTypeInfo<T>)writing);
+
+    /// <summary>System.Text.Json refuses NaN and the infinities without the path of their member.</summary>
+    private byte[] ToFiniteJson<T>(T value)
+    {
+        try
+        {
+            return ToJson(value);
+        }
+        catch (ArgumentException e) when (FindNonFinite(value) is [_, ..] members)
+        {
+            throw new NotSupportedException($"JSON cannot represent {string.Join(", ", members)}. Use null, or allow "
+                + "such numbers with JsonNumberHandling.AllowNamedFloatingPointLiterals.", e);
+        }
+    }
+
+    private string[] FindNonFinite<T>(T value)
+    {
+        var lenient = new JsonSerializerOptions(writing.Options)
+        {
+            NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        };
+        var json = JsonSerializer.SerializeToElement(value, lenient.GetTypeInfo(typeof(T)));
+
+        return [.. ScalarsOf(json, owner: "", path: "$").Select(scalar => scalar.Text).Where(IsNonFinite).Distinct()];
+
+        static bool IsNonFinite(string text) =>
+            text[(text.LastIndexOf('=') + 1)..] is "\"NaN\"" or "\"Infinity\"" or "\"-Infinity\"";
+    }
 
     /// <summary>Reads JSON and writes it again. Returns null if the type can only be written.</summary>
     private byte[]? Rewrite<T>(byte[] json)
@@ -96,7 +128,7 @@ internal sealed class ValueContract(JsonTypeInfo writing, JsonSerializerOptions[
         value.ValueKind switch
         {
             JsonValueKind.Object => value.EnumerateObject().SelectMany(member => ScalarsOf(member.Value,
-                DoubtfulMembers.ContainsKey(member.Name) ? member.Name : owner, $"{path}/{member.Name}")),
+                DoubtfulMembers.ContainsKey(member.Name) ? member.Name : owner, $"{path}.{member.Name}")),
             JsonValueKind.Array => value.EnumerateArray().SelectMany(item => ScalarsOf(item, owner, path)),
             _ => [(owner, $"{path}={value.GetRawText()}")],
         };
