@@ -31,7 +31,8 @@ internal sealed partial class KeyTemplate
         if (Fields.Count == 0) throw Invalid("names no field, so all records would have the same key");
         if (!IsPlainOrTuple())
             throw new CommandException(ExitCode.Usage, $"--key '{text}' is not a tuple key. Its fields with a type "
-                + "must come last, after a slash and with nothing between them, as in 'orders/{user:text}{id:integer}'");
+                + "must come last, after a slash and with nothing between them, as in "
+                + "'orders/{user:text}{id:integer}'");
 
         CommandException Invalid(string cause) =>
             new(ExitCode.Usage, $"--key '{text}' {cause}. Expected a template such as 'users/{{id}}'");
