@@ -23,7 +23,7 @@ internal sealed record Part(string Name, int CpuSeconds, int Seconds, When When,
     public bool IsInCI => When is When.Quick or When.CI;
 
     /// <summary>The time after which the part is taken to hang. It leaves room for a slow or busy host.</summary>
-    public TimeSpan TimeLimit => TimeSpan.FromMinutes(5) + TimeSpan.FromSeconds(3 * Seconds);
+    public TimeSpan TimeLimit => TimeSpan.FromMinutes(5) + TimeSpan.FromSeconds(6 * Seconds);
 
     /// <summary>The folders of the projects that a test needs. It is null for a script, which may use any.</summary>
     public string[]? Projects => IsProject ? [$"tests/{Program}"] : IsFaultRun ? FaultRunProjects : null;
