@@ -10,7 +10,13 @@ public sealed class MovingRangeNode : IAsyncLifetime
 {
     public KvTestCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync() => Cluster = await KvTestCluster.StartAsync();
+    public async Task InitializeAsync()
+    {
+        Cluster = await KvTestCluster.StartAsync();
+
+        // A group takes part in one hand-off at a time, so an automatic one would refuse a test's.
+        await Cluster.Client.Cluster.PauseBalancingAsync();
+    }
 
     public Task DisposeAsync() => Cluster.DisposeAsync().AsTask();
 

@@ -51,6 +51,9 @@ public sealed class QueryTests
             (By("tag", "ui"), "1 2", "2 1"), (By("tag"), "3 1 2", "3 2 1"),
         ];
         cluster.AssertExact();
+
+        // The quorum rounds of the queries take time, in which the setup's transactions would be cleaned up.
+        cluster.World.RunFor(TimeSpan.FromSeconds(2));
         var before = LogEnds();
 
         foreach (var (query, ascending, descending) in cases)

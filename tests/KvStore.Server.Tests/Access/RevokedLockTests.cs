@@ -22,7 +22,7 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
     {
         var clock = new ClientClock();
         var app = cluster.Connect(await AddAsync("sdk"), options => options.TimeProvider = clock);
-        await using var held = await app.Locks.AcquireAsync("sdk/job", new KvLockOptions { TimeToLive = TimeToLive });
+        var held = await app.Locks.AcquireAsync("sdk/job", new KvLockOptions { TimeToLive = TimeToLive });
         await cluster.Root.Roles.RevokeAsync("sdk", LocksOf("sdk"));
         await UntilDeniedAsync("sdk", "sdk/job");
 
@@ -31,6 +31,7 @@ public sealed class RevokedLockTests(UserCluster cluster) : IClassFixture<UserCl
         await Patiently.FiredAsync(held.Lost);
         var holder = (await cluster.Root.Locks.DescribeAsync("sdk/job")).Holder!;
         await Assert.ThrowsAsync<KvPermissionDeniedException>(() => app.Leases.KeepAliveAsync(holder.Lease));
+        await Assert.ThrowsAsync<KvLeaseLostException>(() => held.DisposeAsync().AsTask());
     }
 
     [Theory]

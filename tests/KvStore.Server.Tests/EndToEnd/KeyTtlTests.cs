@@ -33,7 +33,9 @@ public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>
             await write(key, KeepOrADay);
             await write(key, new KvWriteOptions { KeepTimeToLive = true });
             AssertAbout(Hour, await client.GetAsync(key));
-            await write(key, new KvWriteOptions());
+
+            // Only an increment keeps the TTL by default.
+            await write(key, new KvWriteOptions { ClearTimeToLive = index == 1 });
             Assert.Null((await client.GetAsync(key))!.Value.TimeToLive);
         }
     }

@@ -31,7 +31,8 @@ internal sealed class ApiClient(HttpClient http, string endpoint, string keyspac
             if (type.EndsWith("json", StringComparison.Ordinal)) OpenApi.Check(schema, result.Json);
         }
         var sent = request.Content?.Headers.ContentType?.MediaType ?? "application/json";
-        if (result.Status < 400 && operation["requestBody"]?["content"]![sent] is { } content)
+        var omitsOptionalBody = body is null && (bool?)operation["requestBody"]?["required"] != true;
+        if (result.Status < 400 && !omitsOptionalBody && operation["requestBody"]?["content"]![sent] is { } content)
             OpenApi.Check(content["schema"]!, JsonNode.Parse(body!.TrimStart('\uFEFF')));
         return result;
     }
