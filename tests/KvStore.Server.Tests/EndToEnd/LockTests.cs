@@ -122,7 +122,7 @@ public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsy
     {
         var clock = new ClientClock();
         await using var owner = await node.ConnectAsync(clock);
-        await using var held = await owner.Locks.AcquireAsync("lost", Long);
+        var held = await owner.Locks.AcquireAsync("lost", Long);
         var waiting = Client.Locks.AcquireAsync("lost");
         for (var thirds = 0; thirds < 6; thirds++)
         {
@@ -134,6 +134,7 @@ public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsy
         await Client.Leases.RevokeAsync((await Client.Locks.DescribeAsync("lost")).Holder!.Lease);
         clock.Advance(Long.TimeToLive / 3);
         await Patiently.FiredAsync(held.Lost);
+        await Assert.ThrowsAsync<KvLeaseLostException>(() => held.DisposeAsync().AsTask());
         await using var next = await waiting;
         Assert.True(next.FencingToken > held.FencingToken);
     }
