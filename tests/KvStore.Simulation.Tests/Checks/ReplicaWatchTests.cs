@@ -10,7 +10,7 @@ public class ReplicaWatchTests
     [Fact]
     public void A_removed_replica_is_not_blamed_for_the_lease_of_the_next_one_on_its_node()
     {
-        using var cluster = new VirtualCluster(1);
+        using var cluster = new VirtualCluster(1) { Configure = VirtualCluster.WithLeaseReads };
         var book = new ReplicaBook([]);
         _ = new ReplicaWatch(cluster, book);
         foreach (var each in cluster.Nodes) each.Start();
