@@ -46,8 +46,12 @@ internal sealed class WriteList(HttpCall call, ByteString key)
         call.NameLeaderOf(key);
 
         var updates = new UpdateJson(call);
-        await call.SendJsonAsync(json => json.WriteObjects("results", _writes.Zip(response.Results),
-            pair => WriteResult(json, updates, pair.First, pair.Second))).ConfigureAwait(false);
+        await call.SendJsonAsync(json =>
+        {
+            json.WriteBoolean("changed", response.Results.Any(result => result.Error is null));
+            json.WriteObjects("results", _writes.Zip(response.Results),
+                pair => WriteResult(json, updates, pair.First, pair.Second));
+        }).ConfigureAwait(false);
     }
 
     private static void WriteResult(Utf8JsonWriter json, UpdateJson updates, TransactionOperation write,
