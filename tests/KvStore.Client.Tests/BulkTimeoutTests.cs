@@ -10,8 +10,12 @@ public sealed class BulkTimeoutTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromHours(1), TimeLimit = TimeSpan.FromSeconds(60);
 
-    [Fact]
-    public async Task A_bulk_write_expires_if_the_node_is_silent_but_not_while_it_waits_behind_earlier_writes()
+    /// <summary>Writes of one key wait in the line of that key, and writes of distinct keys in the stream.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(40)]
+    public async Task A_bulk_write_expires_if_the_node_is_silent_but_not_while_it_waits_behind_earlier_writes(
+        int keys)
     {
         var clock = new ClientClock();
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
@@ -36,9 +40,9 @@ public sealed class BulkTimeoutTests
             cluster.Node(1).OnBatch = null;
             throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
         };
-        var puts = Enumerable.Range(0, 40).Select(async _ =>
+        var puts = Enumerable.Range(0, 40).Select(async number =>
         {
-            await client.PutAsync("a", new byte[60 << 10]);
+            await client.PutAsync($"a{number % keys}", new byte[60 << 10]);
             returned.Release();
         }).ToList();
         returned.Release();
@@ -46,8 +50,10 @@ public sealed class BulkTimeoutTests
 
         cluster.Node(1).Next(Fate.Silence);
         var unanswered = client.PutAsync("a", "1").AsTask();
+        var behind = client.PutAsync("a", "2").AsTask();
         Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
         clock.Advance(2 * Timeout);
         await Assert.ThrowsAsync<KvTimeoutException>(() => unanswered.WaitAsync(TimeLimit));
+        await Assert.ThrowsAsync<KvTimeoutException>(() => behind.WaitAsync(TimeLimit));
     }
 }

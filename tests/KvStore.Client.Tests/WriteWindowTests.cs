@@ -2,7 +2,10 @@ using KvStore.Client.Internal.Transport;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>Each test begins with a full window of unary writes that their node never answers.</summary>
+/// <summary>
+/// Each test begins with a full window of unary writes that their node never answers. The writes have distinct keys,
+/// because a call waits for earlier calls on its key before it reaches the window.
+/// </summary>
 public sealed class WriteWindowTests : IAsyncLifetime
 {
     private static readonly TimeSpan Attempt = TimeSpan.FromHours(1);
@@ -20,7 +23,7 @@ public sealed class WriteWindowTests : IAsyncLifetime
             o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (_clock, Attempt, 20 * Attempt));
         await _client.PutAsync("a", "0");
         _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, WriteWindow.InitialSize)]);
-        _unanswered = IncrementAsync(WriteWindow.InitialSize);
+        _unanswered = IncrementAsync(Keys("a/unanswered", WriteWindow.InitialSize));
         await Patiently.UntilAsync(() => _cluster.Node(1).Silenced.CurrentCount == WriteWindow.InitialSize, "sent");
     }
 
@@ -34,7 +37,7 @@ public sealed class WriteWindowTests : IAsyncLifetime
     [Fact]
     public async Task A_further_write_expires_unsent_while_reads_and_other_groups_continue()
     {
-        var waiting = _client.PutAsync("a", "1", new KvWriteOptions { Timeout = Attempt / 4 }).AsTask();
+        var waiting = _client.PutAsync("a/waiting", "1", new KvWriteOptions { Timeout = Attempt / 4 }).AsTask();
         await _client.PutAsync("h", "1").AsTask().WaitAsync(Patiently.Limit);
         Assert.Equal("0", (await _client.GetAsync("a").AsTask().WaitAsync(Patiently.Limit))?.ValueText);
 
@@ -47,16 +50,21 @@ public sealed class WriteWindowTests : IAsyncLifetime
     [Fact]
     public async Task Waiting_writes_leave_a_frozen_node_without_an_attempt_there()
     {
-        var (before, waiting) = (_cluster.Node(1).Operations, IncrementAsync(300));
+        var keys = Keys("a/waiting", 300);
+        var (before, waiting) = (_cluster.Node(1).Operations, IncrementAsync(keys));
         _cluster.State.Lead(1, 3);
         await _client.Cluster.MapAsync();
 
         _clock.Advance(Attempt * 1.5);
 
         await waiting.WaitAsync(Patiently.Limit);
-        Assert.Equal((before, "300"), (_cluster.Node(1).Operations, await _client.GetStringAsync("a")));
+        Assert.Equal(before, _cluster.Node(1).Operations);
+        foreach (var key in keys) Assert.Equal("1", await _client.GetStringAsync(key));
     }
 
-    private Task IncrementAsync(int times) =>
-        Task.WhenAll(Enumerable.Range(0, times).Select(async _ => { await _client.IncrementAsync("a"); }));
+    private static string[] Keys(string prefix, int count) =>
+        [.. Enumerable.Range(0, count).Select(number => $"{prefix}/{number}")];
+
+    private Task IncrementAsync(string[] keys) =>
+        Task.WhenAll(keys.Select(async key => { await _client.IncrementAsync(key); }));
 }

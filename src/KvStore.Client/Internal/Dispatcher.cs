@@ -62,7 +62,7 @@ internal sealed class Dispatcher
         _leaderPollTicks = backoff.ToTicks(LeaderPollInterval);
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
-        _order = new KeyOrder(Resume);
+        _order = new KeyOrder(Resume, backoff.ToTicks);
         _opener = new SessionOpener(this, _sessions);
         _deadlineTimer = new DeadlineTimer(_time, Sweep);
         if (shared is not null) return;

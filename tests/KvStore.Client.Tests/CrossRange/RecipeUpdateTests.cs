@@ -26,7 +26,9 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
             "stream" => await new KvEventStream(client, "s").AppendAsync(["event"]),
             _ => long.Parse(await new KvWorkQueue(client, "q").EnqueueAsync("job"), null),
         };
-        int DataCalls() => _calls.Of<TransactionRequest>().Count() + _calls.Of<GetRequest>().Count();
+        // Concurrent writes of one key can share a request, in which each of them counts.
+        int DataCalls() => _calls.Of<TransactionRequest>().Count() + _calls.Of<GetRequest>().Count()
+            + _calls.Of<WriteInOrderRequest>().Sum(call => call.Request.Batch.Operations.Count);
         Assert.Equal((1, 2), (await NextAsync(), await NextAsync()));
         var before = DataCalls();
 

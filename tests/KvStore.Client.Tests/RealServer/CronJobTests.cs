@@ -98,8 +98,15 @@ public sealed class CronJobTests(SingleNode node) : SharedNode(node)
         await using var client =
             KvClient.Create($"{Endpoint};Prefix={Prefix}", new() { Timeout = Patiently.Limit, LoggerFactory = log });
         await Patiently.UntilAsync(async () => (await Root.Cluster.MapAsync()).ClusterVersion >= 8, "upgraded");
-        await new KvScheduler(client, "s", _clock).ScheduleAsync("job",
-            KvSchedule.Cron("0 0 1,15 * 5") with { DayMatch = dayMatch, MissedRuns = KvMissedRuns.RunAll });
+        var scheduler = new KvScheduler(client, "s", _clock);
+        var schedule = KvSchedule.Cron("0 0 1,15 * 5") with { DayMatch = dayMatch, MissedRuns = KvMissedRuns.RunAll };
+        if (dayMatch is null)
+        {
+            // Only a job that is already stored can be defined without the choice.
+            await Assert.ThrowsAsync<KvInvalidArgumentException>(() => scheduler.ScheduleAsync("job", schedule));
+            await scheduler.ScheduleAsync("job", schedule with { DayMatch = KvDayMatch.Both });
+        }
+        await scheduler.ScheduleAsync("job", schedule);
         _clock.Advance(TimeSpan.FromDays(19));
 
         Assert.Equal(runs, await RunAllAsync());

@@ -13,7 +13,8 @@ namespace KvStore.Client.Internal.Operations;
 /// <para>A line belongs to a hash. Keys with the same hash wait for each other, but never share a batch.</para>
 /// </remarks>
 /// <param name="resume">Dispatches an operation whose turn has come. The flag says whether it may do so inline.</param>
-internal sealed class KeyOrder(Action<Operation, bool> resume)
+/// <param name="toTicks">Converts a timeout to timestamp ticks.</param>
+internal sealed class KeyOrder(Action<Operation, bool> resume, Func<TimeSpan, long> toTicks)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Operation?> _lastOfLine = [];
@@ -52,6 +53,7 @@ internal sealed class KeyOrder(Action<Operation, bool> resume)
         {
             for (var next = first.Later; next is { Place: LinePlace.Waiting } && limits.TryAdd(next); next = next.Later)
             {
+                RestartTimeout(next, first.LineAdvancedAt);
                 next.Place = LinePlace.Taken;
                 _waiting--;
                 riders.Add(next);
@@ -75,8 +77,12 @@ internal sealed class KeyOrder(Action<Operation, bool> resume)
             operation.Order = null;
             operation.Earlier = operation.Later = null;
 
+            var advancedAt = Math.Max(operation.LineAdvancedAt, operation.BulkAnsweredAt);
+            later?.LineAdvancedAt = Math.Max(later.LineAdvancedAt, advancedAt);
+
             for (var next = later; next is { Place: LinePlace.Waiting } && MayRun(next); next = next.Later)
             {
+                RestartTimeout(next, later!.LineAdvancedAt);
                 next.Place = LinePlace.Running;
                 _waiting--;
                 (resumed ??= []).Add(next);
@@ -98,7 +104,9 @@ internal sealed class KeyOrder(Action<Operation, bool> resume)
                 while (first.Earlier is { } earlier) first = earlier;
                 for (var each = first; each is not null; each = each.Later)
                 {
-                    if (each.Place != LinePlace.Waiting || (each.Deadline > now && !each.IsClaimed)) continue;
+                    if (each.Place != LinePlace.Waiting) continue;
+                    RestartTimeout(each, first.LineAdvancedAt);
+                    if (each.Deadline > now && !each.IsClaimed) continue;
                     // The error of the operation that has held up the line also explains this timeout.
                     each.LastFailure ??= first.LastFailure;
                     each.Place = LinePlace.Taken;
@@ -120,6 +128,15 @@ internal sealed class KeyOrder(Action<Operation, bool> resume)
             hash = BitOperations.Crc32C(hash, BinaryPrimitives.ReadUInt64LittleEndian(key));
         foreach (var each in key) hash = BitOperations.Crc32C(hash, each);
         return hash;
+    }
+
+    /// <summary>
+    /// In a bulk load, the timeout of a waiting operation counts from the latest result in its line. The operation
+    /// therefore outlasts a slow queue, but still expires if the node is unresponsive.
+    /// </summary>
+    private void RestartTimeout(Operation waiting, long advancedAt)
+    {
+        if (advancedAt != 0) waiting.Deadline = Math.Max(waiting.Deadline, advancedAt + toTicks(waiting.Timeout));
     }
 
     private bool RunOrWait(Operation operation)

@@ -80,6 +80,8 @@ internal sealed class Operation
     public uint Line;
     public LinePlace Place;
     public Operation? Earlier, Later;
+    /// <summary>The latest <see cref="BulkAnsweredAt"/> of the operations that have left the line before it.</summary>
+    public long LineAdvancedAt;
 
     // The state of the attempts. Only the operation's current owner accesses these fields.
     public RangeRoute? Route;
@@ -105,6 +107,8 @@ internal sealed class Operation
     public long Deadline;
     /// <summary>In a bulk load, the sender's total queue time when the deadline was last extended.</summary>
     public long QueueTicks;
+    /// <summary>In a bulk load, when the operation's result arrived. Otherwise 0.</summary>
+    public long BulkAnsweredAt;
     public long SentAt;
     public long DueAt;
     public int WireBytes;
@@ -333,6 +337,8 @@ internal sealed class Operation
         MayReturnValue = false;
         IsOfTransaction = false;
         Place = LinePlace.Running;
+        LineAdvancedAt = 0;
+        BulkAnsweredAt = 0;
         IsLoggedRead = false;
         FailsWithoutSpace = false;
         FenceLock = null;

@@ -270,7 +270,11 @@ internal sealed class SessionStream
                     new Failure(ErrorCode.Internal,
                         $"{_connection.Address} returned a result of kind {kind} for an operation of kind "
                         + $"{(int)operation.Kind}")));
-        else _dispatcher.Answered(operation, answer);
+        else
+        {
+            if (_bulk is not null) operation.BulkAnsweredAt = Volatile.Read(ref _heardAt);
+            _dispatcher.Answered(operation, answer);
+        }
     }
 
     /// <summary>
