@@ -35,5 +35,19 @@ internal sealed class GeneratedCall
     /// <summary>Whether the call may take effect at any time after its beginning, or never.</summary>
     public bool IsUnknown { get; set; }
 
+    public CounterLeases CounterLeases { get; set; }
+
     public override string ToString() => JsonSerializer.Serialize(this, Json);
+}
+
+/// <summary>What happens to the lease of a key that the nodes increment for <c>AddAsync</c>.</summary>
+internal enum CounterLeases
+{
+    Kept,
+
+    /// <summary>The cluster version is below 10.</summary>
+    Detached,
+
+    /// <summary>The call overlaps the upgrade to version 10, which reaches each group at its own time.</summary>
+    KeptOrDetached,
 }

@@ -14,6 +14,9 @@ internal sealed class ModelTransaction(ModelState before, GeneratedCall call, bo
     /// <summary>The written keys, each with the lease that its last write has named, or 0.</summary>
     private readonly Dictionary<string, ulong> _written = [];
 
+    /// <summary>The keys with only blind increments. The SDK combines any other writes into an ordinary put.</summary>
+    private readonly SortedSet<string> _addedKeys = new(StringComparer.Ordinal);
+
     private readonly ModelState _before = before;
     private ModelState _state = before;
 
@@ -36,11 +39,29 @@ internal sealed class ModelTransaction(ModelState before, GeneratedCall call, bo
                 return Fail($"step {position} returns {expected}");
         }
 
+        if (call.CounterLeases == CounterLeases.Detached) _state = _addedKeys.Aggregate(_state, DetachLease);
+
         CheckWrites();
         if (call.Refusal is null)
             return _refusals.Count == 0 ? _state : Fail($"it is refused with {string.Join(" or ", _refusals)}");
         return MayBeRefused(call.Refusal) ? _before : Fail($"nothing causes {call.Refusal}");
     }
+
+    /// <summary>Returns the result of <see cref="Run"/>, and the other states that an upgrade allows.</summary>
+    public IEnumerable<ModelState> Outcomes()
+    {
+        if (Run() is not { } next) return [];
+        if (call.Refusal is not null || call.CounterLeases != CounterLeases.KeptOrDetached) return [next];
+
+        List<ModelState> states = [next];
+        foreach (var key in _addedKeys) states = [.. states, .. states.Select(state => DetachLease(state, key))];
+        return states.Distinct();
+    }
+
+    private static ModelState DetachLease(ModelState state, string key) =>
+        state.Keys.GetValueOrDefault(key) is { Lifetime.Lease: not 0 } leased
+            ? state with { Keys = state.Keys.SetItem(key, leased with { Lifetime = new Lifetime() }) }
+            : state;
 
     private static string List(IEnumerable<string> items) => $"[{string.Join(' ', items)}]";
 
@@ -166,7 +187,11 @@ internal sealed class ModelTransaction(ModelState before, GeneratedCall call, bo
     private string Increment(Step.Increment increment)
     {
         var sum = $"{(NumberOf(increment.Key) ?? 0) + increment.Delta}";
+        var staysBlind = increment.IsBlind
+            && (_addedKeys.Contains(increment.Key) || !_written.ContainsKey(increment.Key));
+
         Write(increment.Key, sum, Find(increment.Key) is null ? new Lifetime() : null);
+        if (staysBlind) _addedKeys.Add(increment.Key);
         return increment.IsBlind ? "" : sum;
     }
 
@@ -238,6 +263,7 @@ internal sealed class ModelTransaction(ModelState before, GeneratedCall call, bo
         var value = new ModelValue(text, lifetime ?? Find(key)!.Lifetime, Version: (original?.Version ?? 0) + 1,
             CreateRevision: original?.CreateRevision ?? ModelValue.Unseen, ModRevision: ModelValue.Unseen);
 
+        _addedKeys.Remove(key);
         _written[key] = lifetime?.Lease ?? _written.GetValueOrDefault(key);
         _state = _state with { Keys = _state.Keys.SetItem(key, value) };
     }

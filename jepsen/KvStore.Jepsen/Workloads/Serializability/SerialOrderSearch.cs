@@ -51,9 +51,11 @@ internal sealed class SerialOrderSearch(IEnumerable<GeneratedCall> history, bool
     private IEnumerable<Position> Successors(Position position)
     {
         List<Position> writes = [];
-        foreach (var call in position.Candidates.OrderBy(EndOf))
+        var outcomes = from call in position.Candidates.OrderBy(EndOf)
+                       from state in new ModelTransaction(position.State, _calls[call], hasUniqueCodes).Outcomes()
+                       select (call, state);
+        foreach (var (call, state) in outcomes)
         {
-            if (new ModelTransaction(position.State, _calls[call], hasUniqueCodes).Run() is not { } state) continue;
             var next = new Position(state, [.. position.Candidates.Except([call])], position.Admitted)
             {
                 Order = position.Order.Push(call),

@@ -58,6 +58,26 @@ public sealed class SerialOrderSearchTests
         Assert.Equal(expected, new SerialOrderSearch([first, second], hasUniqueCodes: true).Run().Verdict);
     }
 
+    [Theory]
+    [InlineData(nameof(CounterLeases.Kept), true, "gn0=2@7")]
+    [InlineData(nameof(CounterLeases.Detached), true, "gn0=2")]
+    [InlineData(nameof(CounterLeases.Detached), false, "gn0=2@7")]
+    [InlineData(nameof(CounterLeases.KeptOrDetached), true, "gn0=2", "gn0=2@7")]
+    public void Only_a_blind_increment_before_the_upgrade_detaches_a_lease(string leases, bool isBlind,
+        params string[] expected)
+    {
+        var put = Call(0, 1, (new Step.Put("gn0", "1") { Lifetime = new Lifetime(Lease: 7) }, ""));
+        var increment = Call(2, 3, (new Step.Increment("gn0", Delta: 1, isBlind), isBlind ? "" : "2"));
+        increment.CounterLeases = Enum.Parse<CounterLeases>(leases);
+
+        var read = new Step.Branch([], [new Step.Get("gn0")], []);
+        string[] entries = ["gn0=2", "gn0=2@7"];
+        var accepted = entries.Where(entry =>
+            VerdictOf(put, increment, Call(4, 5, (read, $"True([{entry}])"))) == Verdict.Linearizable);
+
+        Assert.Equal(expected, accepted);
+    }
+
     private static GeneratedCall Call(long began, long ended, params (Step Step, string Result)[] steps) => new()
     {
         Began = began,

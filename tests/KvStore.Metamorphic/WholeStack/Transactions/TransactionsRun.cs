@@ -10,6 +10,7 @@ namespace KvStore.Metamorphic.WholeStack.Transactions;
 internal sealed class TransactionsRun
 {
     private const int Callers = 8, LoadSeconds = 7;
+    private const uint LeasedCountersVersion = 10;
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(6);
 
     private readonly StackWorld _world;
@@ -21,6 +22,7 @@ internal sealed class TransactionsRun
     private readonly TransactionFaults _faults;
     private readonly int _groups;
     private readonly bool _startsAtOldVersion, _onlyRaces;
+    private long? _upgradeBegan, _upgradeReachedAllNodes;
     private bool _isOver;
 
     public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null, uint? oldVersion = null)
@@ -58,11 +60,27 @@ internal sealed class TransactionsRun
             return e.ToString();
         }
 
+        foreach (var call in _history.Calls) call.CounterLeases = CounterLeasesOf(call);
         foreach (var call in _history.Calls) _world.Log(call.ToString);
         if (_world.FirstFinding is { } finding) return $"{finding.Check}: {finding.Message}";
 
         var (verdict, text) = new SerialOrderSearch(_history.Calls, _scene.HasUniqueCodes).Run();
         return verdict == Verdict.Linearizable ? null : text;
+    }
+
+    private CounterLeases CounterLeasesOf(GeneratedCall call)
+    {
+        if (!_startsAtOldVersion || call.Began >= _upgradeReachedAllNodes) return CounterLeases.Kept;
+
+        var precedesUpgrade = _upgradeBegan is null || (!call.IsUnknown && call.Ended < _upgradeBegan);
+        return precedesUpgrade ? CounterLeases.Detached : CounterLeases.KeptOrDetached;
+    }
+
+    private void ObserveUpgrade()
+    {
+        var hasReachedAllNodes = _world.Primary.Core.Cluster.Nodes
+            .All(node => node.IsUp && node.Node.Map is { ClusterVersion: >= LeasedCountersVersion });
+        if (hasReachedAllNodes) _upgradeReachedAllNodes ??= _world.Clock.Now.Nanoseconds;
     }
 
     private async Task RunPhasesAsync()
@@ -104,6 +122,7 @@ internal sealed class TransactionsRun
 
     private async Task UpgradeAsync(KvClient admin)
     {
+        _upgradeBegan ??= _world.Clock.Now.Nanoseconds;
         try
         {
             await admin.Cluster.UpgradeAsync();
@@ -123,6 +142,8 @@ internal sealed class TransactionsRun
         {
             // Most calls begin on a common beat, so that their commits overlap.
             if (_random.Chance(80)) await _world.PassAsync(BeatSeconds - (_world.Now.TotalSeconds % BeatSeconds));
+
+            ObserveUpgrade();
             await generated.CallAsync(_random.Next());
         }, pauseSecondsMax: BeatSeconds / 2);
     }
