@@ -56,7 +56,8 @@ public sealed class StandbyRoleTests
     [Scenario]
     public void A_unique_index_accepts_no_new_value_between_the_promotion_and_the_end_of_its_build()
     {
-        using var scene = new StandbyScene();
+        // With quorum reads, the promotion's last calls take so long that the build ends first.
+        using var scene = new StandbyScene(leaseReads: true);
         Done(scene.Source.Cluster.PutAsync("default", "u/user/1", """{"name":"ada"}""", null, default));
         scene.Follow(5);
         var create = new CreateIndex { Definition = UniqueNames(scene) };

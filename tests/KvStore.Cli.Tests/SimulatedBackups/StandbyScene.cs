@@ -22,10 +22,11 @@ internal sealed class StandbyScene : IDisposable
 {
     public static readonly TimeSpan Wait = TimeSpan.FromSeconds(20);
 
-    public StandbyScene(ulong seed = 1)
+    public StandbyScene(ulong seed = 1, bool leaseReads = false)
     {
         Source = new BackupScene(seed);
-        Cluster = new(new(seed + 1, nodes: 1, options => options with { Token = "standby" }, Source.World), Life);
+        Cluster = new(new(seed + 1, nodes: 1,
+            options => options with { Token = "standby", LeaseReads = leaseReads }, Source.World), Life);
         Standby = new SteppedSite(Cluster, Source.Notices).Site;
         Primary = new SteppedSite(new(Source.Cluster.Connection, Life), Source.Notices).Site;
         Follower = NewFollower();
