@@ -8,7 +8,7 @@ internal interface ILockHandle
     /// <summary>The lease under which the lock is held.</summary>
     KvLease Lease { get; }
 
-    /// <summary>Whether the lock may have passed on. Disposing the client is no loss, but gives the lock up.</summary>
+    /// <summary>Whether the lock may have another holder. Disposing the client releases it, which is no loss.</summary>
     bool IsLost { get; }
 
     /// <summary>Releases the lock in the cluster.</summary>
