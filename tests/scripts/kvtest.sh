@@ -145,12 +145,12 @@ fake short 'touch short' "0 1 ci RealTime -"
 fake upgrade true "0 1 ci RealTime previous"
 run 0 "2 passed, 0 failed" --all
 
-# The three longest parts start first, and the simulation runs beside all of them.
+# The two longest parts start first, the simulation runs beside them, and a third part waits for one of them to end.
 sed -i '/ Build /!d' tests/parts.txt
-fake last 'test -f long1 -a -f long2 -a -f long3; touch last' "0 1 ci RealTime -"
-for n in 1 2 3; do fake long$n "touch long$n; within 120 test -f long1 -a -f long2 -a -f long3" "0 9 ci RealTime -"; done
-fake simulation 'within 120 test -f last' "0 0 ci VirtualTime -"
-run 0 "5 passed, 0 failed" --all
+fake last 'test -f ended; touch last' "0 1 ci RealTime -"
+for n in 1 2; do fake long$n "touch long$n; within 120 test -f long1 -a -f long2 -a -f simulating; touch ended" "0 9 ci RealTime -"; done
+fake simulation 'touch simulating; within 120 test -f last' "0 0 ci VirtualTime -"
+run 0 "4 passed, 0 failed" --all
 
 fake orphan true "0 0 ci RealTime missing"
 refuses "needs the build 'missing'" --all

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace KvStore.TestRunner;
@@ -37,29 +36,13 @@ internal sealed class Launcher : IDisposable
 
     public string RunDirectory => _directory.FullName;
 
-    /// <summary>Whether other programs leave no idle time, so that all commands have the same priority.</summary>
-    public bool MachineIsBusy { get; private set; }
-
-    /// <summary>
-    /// A lower priority lets a command fill the CPU time that the tests in real time leave idle. If other programs
-    /// leave no idle time, it would starve the command, so all commands then keep the normal priority.
-    /// </summary>
-    public async Task ChoosePrioritiesAsync()
-    {
-        var probe = await RunAsync("idle-time", 0, TimeSpan.FromMinutes(1),
-            ["bash", "-c", "LC_ALL=C TIMEFORMAT=%3U; time timeout 1 nice -n 10 sh -c 'while :; do :; done'"]);
-        MachineIsBusy = !double.TryParse(probe.Log.LastOrDefault(), CultureInfo.InvariantCulture, out var cpuSeconds)
-            || cpuSeconds < 0.25;
-        if (MachineIsBusy) Console.WriteLine("The machine is busy, so all parts run at the same priority.");
-    }
-
     /// <exception cref="OperationCanceledException">The run was interrupted. The command is not running.</exception>
     public async Task<Outcome> RunAsync(string name, int niceness, TimeSpan limit, string[] command)
     {
         if (_interrupted) throw new OperationCanceledException();
         var log = Path.Combine(_directory.FullName, $"{name}.log");
         var start = new ProcessStartInfo("bash",
-            ["-c", Wrapper, name, log, $"{(MachineIsBusy ? 0 : niceness)}", $"{(int)limit.TotalSeconds}", .. command]);
+            ["-c", Wrapper, name, log, $"{niceness}", $"{(int)limit.TotalSeconds}", .. command]);
         // This shows in /proc/PID/environ which part has started a process.
         start.Environment["KV_PART"] = name;
         var clock = Stopwatch.StartNew();

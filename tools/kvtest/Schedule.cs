@@ -6,7 +6,11 @@ namespace KvStore.TestRunner;
 /// </summary>
 internal sealed class Schedule(Selection selection, Part[] parts, Launcher launcher, Report report)
 {
-    private const int RealTimeLanes = 3, VirtualTimeLanes = 2, VirtualTimeNiceness = 3;
+    // A node on the .NET runtime needs several CPU seconds to start. With more lanes, the nodes that start on a slow
+    // host with two cores keep those of other parts from meeting their deadlines.
+    private const int RealTimeLanes = 2;
+
+    private const int VirtualTimeNiceness = 3;
 
     private readonly List<Part> _waiting =
     [
@@ -18,13 +22,13 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
     private readonly HashSet<string> _succeeded = [];
     private readonly string _solution = SolutionFilter.WriteFor(parts, launcher.RunDirectory);
 
-    private IEnumerable<Part> UnfinishedSimulations =>
-        _waiting.Concat(_running.Values).Where(part => part.Kind == PartKind.VirtualTime);
+    /// <summary>One simulation fills the time that the parts in real time leave idle. After them, two run.</summary>
+    private int VirtualTimeLanes =>
+        _waiting.Concat(_running.Values).Any(part => part.Kind == PartKind.RealTime) ? 1 : 2;
 
     /// <exception cref="OperationCanceledException">The run was interrupted, and no part is running.</exception>
     public async Task RunAsync()
     {
-        await launcher.ChoosePrioritiesAsync();
         try
         {
             for (StartReadyParts(); _running.Count > 0; StartReadyParts()) await ReportNextPartAsync();
@@ -70,17 +74,11 @@ internal sealed class Schedule(Selection selection, Part[] parts, Launcher launc
 
     private bool HasLaneFor(Part part)
     {
-        // Three parts in real time leave the cores partly idle. Once no simulation fills that time, a fourth does.
-        var realTimeLanes = UnfinishedSimulations.Any() || launcher.MachineIsBusy ? RealTimeLanes : RealTimeLanes + 1;
-
-        // Without priorities, a second simulation would slow the parts in real time.
-        var virtualTimeLanes = launcher.MachineIsBusy ? 1 : VirtualTimeLanes;
-
         return part.Kind switch
         {
             PartKind.Build => Running(PartKind.Build) == 0,
-            PartKind.RealTime => Running(PartKind.RealTime) + Running(PartKind.Build) < realTimeLanes,
-            PartKind.VirtualTime => Running(PartKind.VirtualTime) < virtualTimeLanes,
+            PartKind.RealTime => Running(PartKind.RealTime) + Running(PartKind.Build) < RealTimeLanes,
+            PartKind.VirtualTime => Running(PartKind.VirtualTime) < VirtualTimeLanes,
             _ => _running.Count == 0,
         };
 
