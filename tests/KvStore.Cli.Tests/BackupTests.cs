@@ -88,6 +88,18 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
     }
 
     [Fact]
+    public async Task A_backup_without_a_key_follows_an_encrypted_one_only_on_request()
+    {
+        var encrypted = await CreateAsync(encrypted: true);
+
+        var refused = await RunAsync("create", Backups);
+
+        Assert.Equal((2, ""), (refused.Code, refused.Output));
+        Assert.Contains($"{encrypted.Path} is encrypted", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(0, (await RunAsync("create", Backups, "--allow-plaintext")).Code);
+    }
+
+    [Fact]
     public async Task What_is_not_there_is_said()
     {
         Assert.Equal((3, "", $"kvctl: there is no {Backups}\n"), await RunAsync("show", Backups));

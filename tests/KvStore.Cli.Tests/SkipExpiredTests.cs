@@ -61,11 +61,11 @@ public sealed class SkipExpiredTests(SingleNode node) : IClassFixture<SingleNode
         await Patiently.UntilAsync(async () => await client.GetAsync("token/brief") is null, "the token expires");
 
         string[] restore = ["restore", _backups, "--prefix", "token/", "--as"];
-        Assert.Equal("2\n", await RunAsync([.. restore, "revived/", "--revive-expired"]));
 
         // The saved deadline is later than the node's by the duration of the read.
         await Patiently.UntilAsync(async () => await RunAsync([.. restore, $"{Guid.NewGuid():N}/"]) == "1\n",
             "the token is left out");
+        Assert.Equal("2\n", await RunAsync([.. restore, "revived/", "--revive-expired"]));
     }
 
     [Fact]

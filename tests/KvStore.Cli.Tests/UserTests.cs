@@ -24,6 +24,20 @@ public sealed class UserTests(UserTests.Cluster cluster) : IClassFixture<UserTes
             rows.Where(row => row.StartsWith("r ", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("removed", "", false)]
+    [InlineData("kept", " --keep-grants", true)]
+    public async Task A_dropped_keyspace_keeps_its_grants_only_on_request(string name, string option, bool keeps)
+    {
+        await cluster.DoAsync($"keyspace create {name}");
+        await cluster.DoAsync($"role add {name}");
+        await cluster.DoAsync($"role grant {name} read --prefix {name}/ --keyspace {name}");
+
+        await cluster.DoAsync($"keyspace drop {name} --yes{option}");
+
+        Assert.Equal(keeps, (await cluster.DoAsync("role list")).Contains($"{name}/", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_password_comes_from_a_file_the_environment_or_the_profile()
     {
