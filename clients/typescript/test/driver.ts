@@ -372,6 +372,10 @@ function jobCommands(client: () => Client, held: Map<string, Watch | Lease | Loc
       for (const id of ids) added.push(await tx.tryEnqueue(queue, id, "job"));
       return added;
     }),
+    async commit_job(queue: string, id: string, ifAbsent: boolean) {
+      const enqueue = { queue, id, payload: "job", ifAbsent: ifAbsent || undefined };
+      return (await client().commit({ then: [{ put: { key: queue, value: id } }, { enqueue }] })).results[1].id;
+    },
     async complete_with_successors(queue: string, ids: string[]) {
       const added: boolean[] = [];
       await (held.get(queue) as Job).complete(async tx => {

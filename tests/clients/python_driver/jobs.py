@@ -2,7 +2,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import kvstore
-from kvstore import update
+from kvstore import op, update
 
 from .calling import collect, done
 from .commands import TTL, Commands
@@ -47,6 +47,10 @@ class JobCommands(Commands):
             return [await done(tx.try_enqueue(queue, job, "job")) for job in jobs]
 
         return await done(self.kv.transaction(self.callback(body)))
+
+    async def commit_job(self, queue: str, job: str, if_absent: bool) -> Any:
+        operation = op.try_enqueue(queue, job, "job") if if_absent else op.enqueue(queue, "job", job_id=job)
+        return (await done(self.kv.commit(then=[op.put(queue, job), operation]))).results[1].id
 
     async def complete_with_successors(self, queue: str, jobs: list[str]) -> list[bool]:
         added: list[bool] = []

@@ -180,6 +180,14 @@ def a_transaction_fails_if_the_id_of_its_job_is_in_use(stage: Stage) -> None:
     assert [while_waiting.reason, while_dead.reason, kv.get(queue)] == ["ALREADY_EXISTS", "ALREADY_EXISTS", "first"]
 
 
+@scenario(lacking="dotnet")
+def a_commit_proceeds_without_its_job_only_on_request(stage: Stage) -> None:
+    kv, queue = stage.kv, stage.name
+    assert [kv.commit_job(queue, "a", False), kv.commit_job(queue, "b", True)] == ["a", "b"]
+    assert [error_of(kv.commit_job, queue, "a", False).reason, kv.get(queue)] == ["ALREADY_EXISTS", "b"]
+    assert [kv.commit_job(queue, "a", True), kv.get(queue), kv.count_jobs(queue)] == [None, "a", 2]
+
+
 @scenario()
 def the_failure_of_a_one_off_job_is_listed_until_it_is_deleted(stage: Stage) -> None:
     kv, name = stage.kv, stage.name

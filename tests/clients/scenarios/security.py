@@ -34,6 +34,23 @@ def a_client_certificate_identifies_its_user(stage: Stage) -> None:
 
 
 @scenario(Lane.SECURE, together=True, is_long=True)
+def a_dropped_keyspace_keeps_its_grants_only_on_request(stage: Stage) -> None:
+    role = f"r{stage.name}"
+    SECURE.kvctl("role", "add", role)
+    for driver in stage.drivers:
+        kv, keyspace = stage.sign_in(driver), f"{driver.flavour}{stage.name}"
+        kv.create_keyspace(keyspace)
+        SECURE.kvctl("role", "grant", role, "read", "--all", "--keyspace", keyspace)
+
+        kv.drop_keyspace_keeping_grants(keyspace)
+        assert keyspace in SECURE.kvctl("role", "list")
+
+        kv.create_keyspace(keyspace)
+        kv.drop_keyspace(keyspace)
+        assert keyspace not in SECURE.kvctl("role", "list")
+
+
+@scenario(Lane.SECURE, together=True, is_long=True)
 def calls_and_watches_survive_a_rotated_password(stage: Stage) -> None:
     user, key, file = f"u{stage.name}", stage.name, Path(f"{stage.name}.password").absolute()
     file.write_text("the first password\n")
