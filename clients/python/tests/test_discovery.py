@@ -132,8 +132,10 @@ def test_a_client_fails_over_neither_to_an_unrelated_cluster_nor_to_a_trial(gene
             if generation == 0:
                 await kv.delete("key")
             own.is_down, other.is_down = True, False
-            with pytest.raises(KvError):
-                await kv.delete("key")
+            # The first write's outcome is unknown, which alone keeps it from another cluster.
+            for _ in range(2):
+                with pytest.raises(KvError):
+                    await kv.delete("key")
 
     asyncio.run(main())
     assert other.deletions == 0
