@@ -18,6 +18,9 @@ public sealed class SnapshotCommandTests(SingleNode node) : IClassFixture<Single
     public async Task Later_writes_are_printed_only_on_request(string command, string expected)
     {
         await using var client = await node.ConnectAsync();
+        // An automatic hand-off could refuse the split, or merge the ranges again.
+        await client.Cluster.PauseBalancingAsync();
+
         var name = $"k{Guid.NewGuid():N}";
         await client.Keyspaces.CreateAsync(name);
         var keys = client.Keyspace(name);
