@@ -5,6 +5,23 @@ namespace KvStore.Cli.Tests;
 
 public sealed class ShellTests(SingleNode node) : IClassFixture<SingleNode>
 {
+    [Theory]
+    [InlineData("HOME", "", false)]
+    [InlineData(LineEditor.HistoryVariable, "history", true)]
+    public void The_history_is_saved_only_in_a_file_that_the_user_names(string variable, string file, bool isSaved)
+    {
+        var home = Directory.CreateTempSubdirectory("kvstore-history-");
+        var value = Path.Combine(home.FullName, file);
+        using var console = new CliConsole(Stream.Null, TextWriter.Null, null, name => name == variable ? value : null);
+
+        var history = LineEditor.OpenHistory(console);
+        var files = home.GetFiles().Length;
+        home.Delete(recursive: true);
+
+        Assert.Equal(isSaved ? value : null, history);
+        Assert.Equal(isSaved ? 1 : 0, files);
+    }
+
     [Fact]
     public async Task Lines_use_the_options_of_the_shell_unless_they_set_their_own()
     {

@@ -16,7 +16,7 @@ internal static class ShellCommand
         Runs kvctl commands over one connection, with history and completion.
         The global options of the shell apply to each line that does not set them. Quote text as in kvctl txn.
         Tab completes, Ctrl-C interrupts the running command, and exit or Ctrl-D ends the shell.
-        The history is saved in ${LineEditor.HistoryVariable}, by default ~/.kvctl_history.
+        The history is saved only if ${LineEditor.HistoryVariable} names a file.
         If standard input is not a terminal, the shell stops at the first command that fails, with its exit code.
         Commands in the shell cannot read standard input or start processes.
         """;

@@ -56,19 +56,22 @@ internal sealed class LineEditor(ShellSession session) : PromptCallbacks
         TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
         [.. (await session.CompleteAsync(text[..caret], cancellationToken)).Select(word => new CompletionItem(word))];
 
-    /// <summary>Returns the history file, or null for none. It is private because lines contain values.</summary>
-    private static string? OpenHistory(CliConsole console)
+    /// <summary>
+    /// Returns the history file that the user has named, or null for none. Lines contain keys and values, which an
+    /// encrypted cluster stores nowhere in plain text, so there is no default file and a new file is private.
+    /// </summary>
+    public static string? OpenHistory(CliConsole console)
     {
-        var path = console.Environment(HistoryVariable) is { Length: > 0 } given ? given
-            : console.Environment("HOME") is { Length: > 0 } home ? Path.Combine(home, ".kvctl_history") : null;
+        if (console.Environment(HistoryVariable) is not { Length: > 0 } path) return null;
+
         try
         {
-            if (path is not null) PrivateFiles.CreateIfMissing(path);
+            PrivateFiles.CreateIfMissing(path);
             return path;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            console.Error.WriteLine($"kvctl: the history will not be saved; set ${HistoryVariable}. {e.Message}");
+            console.Error.WriteLine($"kvctl: the history will not be saved; check ${HistoryVariable}. {e.Message}");
             return null;
         }
     }
