@@ -218,7 +218,8 @@ public sealed class KvBackupStore : IDisposable
 
     /// <summary>
     /// Restores the newest backup, or a recovery point, into an empty cluster or under an empty prefix. All
-    /// checksums are verified before the first write. Repeating a failed restore resumes it.
+    /// checksums are verified before the first write. Repeating a failed restore resumes it. From cluster version 10
+    /// on, a whole cluster refuses the writes of clients until its restore has finished.
     /// </summary>
     /// <exception cref="KvBackupException">
     /// No backup matches, the choice needs <see cref="KvRestoreOptions.Backup"/>, the key is wrong, a needed file is

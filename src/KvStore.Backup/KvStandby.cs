@@ -1,5 +1,6 @@
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
+using KvStore.Backup.Restores;
 using KvStore.Backup.Standby;
 using KvStore.Client;
 using KvStore.Shared.Versions;
@@ -124,11 +125,17 @@ public sealed class KvStandby
 
     /// <summary>
     /// Opens a read-only cluster for writes again. If a switchover has closed it, the caller must be sure that the
-    /// standby was not promoted. <see cref="AbortAsync"/> checks that.
+    /// standby was not promoted. <see cref="AbortAsync"/> checks that. An unfinished restore of the whole cluster is
+    /// abandoned, so the cluster may lack keys, indexes, quotas and users.
     /// </summary>
-    public async Task ReopenAsync(CancellationToken cancellationToken = default) =>
-        await Switchover.ReopenAsync(_site, await _site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false),
-            _time, cancellationToken).ConfigureAwait(false);
+    public async Task ReopenAsync(CancellationToken cancellationToken = default)
+    {
+        var role = await _site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+        await Switchover.ReopenAsync(_site, role, _time, cancellationToken).ConfigureAwait(false);
+
+        if (role.IsRestoring)
+            await RestoreRole.AbandonAsync(_site.Cluster, _time, _notices, cancellationToken).ConfigureAwait(false);
+    }
 
     private Site SiteOf(IKvClient client) =>
         new(new ConnectedCluster(client), client.Cluster.Standby, new ConnectedChanges(client, _time, _notices));

@@ -126,7 +126,8 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         RefusalCode.IdempotencyKeyReused => NodeErrorReason.IdempotencyKeyReused,
         RefusalCode.ResultDiscarded => NodeErrorReason.ResultDiscarded,
         RefusalCode.Migrating => NodeErrorReason.Migrating,
-        RefusalCode.ClusterIsStandby or RefusalCode.ClusterIsReadOnly => NodeErrorReason.Standby,
+        RefusalCode.ClusterIsStandby or RefusalCode.ClusterIsReadOnly or RefusalCode.ClusterIsRestoring =>
+            NodeErrorReason.Standby,
         RefusalCode.StandbyIsLoading => NodeErrorReason.StandbyLoading,
         RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
         RefusalCode.UniqueViolation => NodeErrorReason.UniqueViolation,

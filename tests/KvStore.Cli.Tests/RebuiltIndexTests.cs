@@ -1,4 +1,8 @@
 using KvStore.Backup;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Restores;
+using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using KvStore.Testing;
@@ -51,11 +55,12 @@ public sealed class RebuiltIndexTests : IDisposable
         Assert.Equal(KvBackupError.Conflict, conflict.Error);
         Assert.Equal(2, await client.CountAsync(KvRange.Prefix("taken/")));
 
-        // An application writes a duplicate while a whole cluster is being restored, so the build fails.
+        // An application writes a duplicate before a killed restore has closed the cluster, so the build fails.
         await using var target = await KvTestCluster.StartAsync();
         client = target.Client;
-        await store.RestoreAsync(client,
-            new() { Progress = new Application(() => client.PutAsync("user/3", Ann).AsTask()) });
+        await BeginRestoreAsync(client);
+        await client.PutAsync("user/3", Ann);
+        await store.RestoreAsync(client);
         Assert.Equal(KvIndexState.Failed, (await client.Indexes.DescribeAsync("user/", "email")).State);
         Assert.Equal(KvErrorReason.IndexNotReady, await RefusalAsync("user/4", Bob));
         await client.DeleteAsync("user/3");
@@ -69,6 +74,18 @@ public sealed class RebuiltIndexTests : IDisposable
 
     private static KvIndexDefinition Unique(string prefix, string field) =>
         new(prefix, field, new KvIndexField($"/{field}")) { IsUnique = true };
+
+    private async Task BeginRestoreAsync(IKvClient client)
+    {
+        var target = RestoreTarget.WholeCluster with { SkipsExpired = true };
+        var notices = new Notices(static _ => { }, static warning => Assert.Fail(warning));
+        var now = DateTimeOffset.UtcNow;
+
+        using var storage = new DirectoryStorage(_backups);
+        var source = await RestoreSourceSelector.SelectAsync(storage, target, null, null, now, notices, default);
+        await new RestoreMarker(new ConnectedCluster(client), target, notices) { Started = now }
+            .BeginAsync(source, default);
+    }
 
     private sealed class Application(Func<Task> call) : IProgress<KvBackupProgress>
     {

@@ -16,7 +16,7 @@ namespace KvStore.Backup.Restores;
 /// repeated restore finds the same conflicts.
 /// </remarks>
 /// <param name="cluster">The target cluster.</param>
-/// <param name="target">The restored keys. Clients must stay away from the restore of a whole cluster.</param>
+/// <param name="target">The restored keys. No client writes during the restore of a whole cluster.</param>
 /// <param name="marker">Tells what the cluster version permits.</param>
 /// <param name="restoreLock">Provides the fence of all writes.</param>
 /// <param name="progress">Records the written keys.</param>

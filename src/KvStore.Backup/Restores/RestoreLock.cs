@@ -22,7 +22,7 @@ internal sealed class RestoreLock(IBackupCluster cluster, RestoreTarget target, 
     public KvFence? Fence => _held?.Fence;
 
     /// <summary>The target prefix is hashed, because it can be longer than the name of a lock.</summary>
-    private string Name => target.IsWholeCluster ? Prefix
+    public string Name => target.IsWholeCluster ? Prefix
         : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(SHA256.HashData(target.As.Span))[..HashDigits]}";
 
     public async Task TakeOverAsync(CancellationToken cancellationToken)

@@ -56,6 +56,9 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 
     private string Mode => SkipsExpired ? $"{SkipsExpiredWord}{Started.UtcTicks} " : "";
 
+    private string StartOver => (target.IsWholeCluster ? "open the cluster with kvctl standby reopen, and " : "")
+        + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {Key}";
+
     /// <summary>
     /// Whether a key is this restore's marker. The marker can appear in a backup that was taken during a restore.
     /// </summary>
@@ -182,7 +185,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             || segments > source.Segments.Count)
             throw new KvBackupException(KvBackupError.Failed,
                 $"a different restore into this target is unfinished ({started}). Run that restore again, or "
-                + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {Key}");
+                + StartOver);
 
         Ambient.Sometimes("a restore resumes");
         notices.Inform("resuming an unfinished restore");
@@ -218,15 +221,14 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         var hasSkipped = _progress.StartsWith(identity + SkipsExpiredWord, StringComparison.Ordinal);
         if (hasSkipped == SkipsExpired || !_progress.StartsWith(identity, StringComparison.Ordinal)) return;
 
-        var startOver = $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {Key}";
         if (hasSkipped)
             throw new KvBackupException(KvBackupError.Failed,
                 "this restore was started with SkipExpired (kvctl: without --revive-expired), and is unfinished. "
-                + $"Resume it in the same way, or {startOver}");
+                + $"Resume it in the same way, or {StartOver}");
 
         SkipsExpired = false;
         notices.Warn("this restore revives expired keys, because it was started in that way. To leave them out, "
-            + startOver);
+            + StartOver);
     }
 
     private void RequireSuitable(RestoreSource source, KvClusterMap map)

@@ -14,7 +14,7 @@ namespace KvStore.Backup.Restores;
 /// <remarks>
 /// A transaction cannot span keyspaces, so the records of a prefix are stored in its keyspace and committed together
 /// with their keys. The bulk loads of a whole cluster are not transactions, so their records follow them, in the
-/// keyspace "system". Thread-safe after <see cref="LoadAsync"/>.
+/// keyspace "system", and <see cref="RestoreRole"/> keeps clients out. Thread-safe after <see cref="LoadAsync"/>.
 /// </remarks>
 internal sealed class RestoreProgress(IBackupCluster cluster, RestoreTarget target, RestoreMarker marker,
     RestoreLock restoreLock)

@@ -33,6 +33,9 @@ internal sealed class Restorer
     private readonly EntryWriter _writer;
     private readonly QueueRestorer _queues;
 
+    /// <summary>Null for a prefix, beside which clients keep writing.</summary>
+    private readonly RestoreRole? _role;
+
     /// <summary>
     /// The selected keys that an already processed segment has written or deleted. Older entries of these keys are
     /// skipped.
@@ -68,6 +71,7 @@ internal sealed class Restorer
         _batcher = new EntryBatcher(WriteBatchAsync, time);
         _writer = new EntryWriter(cluster, target, _marker, _lock, _progress, _granted, notices);
         _queues = new QueueRestorer(cluster, _marker, _lock, _progress, notices);
+        _role = target.IsWholeCluster ? new RestoreRole(cluster, _marker, _lock, time, notices) : null;
     }
 
     /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
@@ -97,6 +101,9 @@ internal sealed class Restorer
         try
         {
             if (_marker.WrittenKeys is null) await TakeOverAsync(cancellationToken).ConfigureAwait(false);
+            if (_marker.WrittenKeys is null && _role is not null)
+                await _role.CloseAsync(cancellationToken).ConfigureAwait(false);
+
             if (_marker.WrittenKeys is null && Definitions is { } definitions)
                 await definitions.PrepareAsync(source.Keyspaces, cancellationToken).ConfigureAwait(false);
             var laterUsers = await ProtectKeysAsync(source, cancellationToken).ConfigureAwait(false);
@@ -157,15 +164,19 @@ internal sealed class Restorer
     }
 
     /// <summary>
-    /// Deletes the progress and the marker. The write that ends the keys is fenced, so that no run reports success
-    /// while another one still writes keys.
+    /// Opens the cluster, and deletes the progress and the marker. The write that ends the keys is fenced, so that no
+    /// run reports success while another one still writes keys.
     /// </summary>
     private async Task FinishAsync(byte[]? laterUsers, CancellationToken cancellationToken)
     {
-        await _marker.EndKeysAsync(RestoredKeys, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
-        await _progress.DeleteAsync(cancellationToken).ConfigureAwait(false);
+        if (_marker.WrittenKeys is null)
+            await _marker.EndKeysAsync(RestoredKeys, ExpiredKeys, _lock.Fence, cancellationToken).ConfigureAwait(false);
 
         if (laterUsers is not null) await Users!.ImportAsync(laterUsers, cancellationToken).ConfigureAwait(false);
+        if (_role is not null) await _role.OpenAsync(cancellationToken).ConfigureAwait(false);
+
+        // A run that has found all keys written holds no lock, so it can write only to an open cluster.
+        await _progress.DeleteAsync(cancellationToken).ConfigureAwait(false);
         await _marker.EndAsync(_lock.Fence, cancellationToken).ConfigureAwait(false);
     }
 

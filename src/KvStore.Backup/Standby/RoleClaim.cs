@@ -31,17 +31,23 @@ internal sealed class RoleClaim
 
     /// <summary>Claims the role. Returns null if it has changed since it was read as <paramref name="read"/>.</summary>
     public static async Task<RoleClaim?> TryTakeAsync(Site site, KvClusterRole read, KvClusterRole wanted,
+        TimeProvider time, CancellationToken cancellationToken) =>
+        await TrySetAsync(site.Calls, read, wanted, time, cancellationToken).ConfigureAwait(false) is { } role
+            ? new RoleClaim(site, role, time) : null;
+
+    /// <summary>Sets a role under a new fence, and returns it. Returns null if the role has changed.</summary>
+    public static async Task<KvClusterRole?> TrySetAsync(IKvStandby calls, KvClusterRole read, KvClusterRole wanted,
         TimeProvider time, CancellationToken cancellationToken)
     {
         wanted = wanted with { Fence = FenceAfter(read, time), Step = 0 };
         try
         {
-            await site.Calls.SetRoleAsync(read, wanted, cancellationToken).ConfigureAwait(false);
-            return new RoleClaim(site, wanted, time);
+            await calls.SetRoleAsync(read, wanted, cancellationToken).ConfigureAwait(false);
+            return wanted;
         }
         catch (KvPreconditionFailedException)
         {
-            var current = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
+            var current = await calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
             if ((current.Fence, current.Step) == (read.Fence, read.Step)) throw;
             return null;
         }

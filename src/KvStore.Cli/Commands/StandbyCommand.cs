@@ -172,12 +172,19 @@ internal static class StandbyCommand
     private static Command Reopen(CommandBuilder builder)
     {
         var yes = Yes();
-        var command = CommandBuilder.New("reopen", "Opens a read-only cluster for writes again.",
+        var command = CommandBuilder.New("reopen",
+            "Opens a read-only cluster for writes again, or one whose restore is abandoned.",
             "kvctl standby close && kvctl standby reopen");
         command.Add(yes);
         return builder.Runs(command, (parsed, context, token) => context.WithClientAsync(async client =>
         {
-            var successor = (await client.Cluster.Standby.GetRoleAsync(token)).SuccessorClusterId;
+            var role = await client.Cluster.Standby.GetRoleAsync(token);
+            if (role.IsRestoring && !parsed.GetValue(yes))
+                await ConfirmAsync(context, "this abandons the unfinished restore, so the cluster may lack keys, "
+                    + "indexes, quotas and users (kvctl restore --users only). An etcd keyspace that was being loaded "
+                    + "also needs kvctl etcd migrate --abandon", token);
+
+            var successor = role.SuccessorClusterId;
             if (successor.Length > 0 && !parsed.GetValue(yes))
                 await ConfirmAsync(context, $"this cluster was closed for its successor {successor}. If that one was "
                     + "promoted, both clusters will accept writes; kvctl standby abort checks it", token);

@@ -9,7 +9,7 @@ internal static class StandbyStatus
     public static CommandOutput Describe(KvClusterRole role)
     {
         var isStandby = role.Kind is KvClusterRoleKind.Standby or KvClusterRoleKind.Promoting;
-        return CommandOutput.One(("role", role.IsTrial ? "trial" : NameOf(role.Kind)),
+        return CommandOutput.One(("role", role.IsRestoring ? "restoring" : role.IsTrial ? "trial" : NameOf(role.Kind)),
             ("source", role.SourceClusterId.Length > 0 ? role.SourceClusterId : null),
             ("applied_until", role.AppliedUntil is { } applied ? BackupCommand.Format(applied) : null),
             ("lag_s", isStandby && role.AppliedUntil is { } until ? LagSeconds(until) : null),
@@ -19,6 +19,7 @@ internal static class StandbyStatus
     /// <summary>Returns a sentence about a cluster that is not an open primary, or null for one.</summary>
     public static string? Explain(KvClusterRole? role) => role switch
     {
+        { IsRestoring: true } => "the cluster accepts no writes until kvctl restore has finished",
         { Kind: KvClusterRoleKind.Primary, IsTrial: true } => "the cluster is a standby that was promoted as a trial",
         null or { Kind: KvClusterRoleKind.Primary } => null,
         { Kind: KvClusterRoleKind.ReadOnly } => "the cluster is read-only",

@@ -19,8 +19,10 @@ internal sealed class StandbyCalls(KvClient client) : IKvStandby
     {
         ArgumentNullException.ThrowIfNull(expected);
         ArgumentNullException.ThrowIfNull(role);
-        // A follower's fenced changes must never reach the primary.
-        client.Dispatcher.Topology.StayOnStandby();
+        // A follower's fenced changes must never reach the primary. The client of a restore may fail over later.
+        var staysPrimary = expected.Kind == KvClusterRoleKind.Primary && role.Kind == KvClusterRoleKind.Primary;
+        if (!staysPrimary) client.Dispatcher.Topology.StayOnStandby();
+
         var request = new SetRoleRequest
         {
             ExpectedFence = expected.Fence, ExpectedStep = expected.Step, Next = role.ToMessage(),

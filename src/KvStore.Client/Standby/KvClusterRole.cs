@@ -24,6 +24,9 @@ public sealed record KvClusterRole
     public bool IsTrial =>
         Generations.Of((ClusterRoleKind)Kind, SourceClusterId, PredecessorIds.Count) == Generations.Trial;
 
+    /// <summary>Whether a restore of the whole cluster is unfinished, so that clients cannot write keys.</summary>
+    public bool IsRestoring => RestoreLock.Length > 0;
+
     /// <summary>
     /// The time before which the standby has all writes of its source. It is null until a full backup is loaded, and
     /// the standby cannot be promoted meanwhile.
@@ -62,11 +65,17 @@ public sealed record KvClusterRole
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<string>? ReadableKeyspaces { get; init; }
 
+    /// <summary>
+    /// The lock whose fence every write needs during a restore, or empty. It changes only with the fence.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string RestoreLock { get; init; } = "";
+
     internal static KvClusterRole From(ClusterRole role) => new()
     {
         Kind = (KvClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, Position = role.Position.Memory,
         SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
-        PredecessorIds = [.. role.PredecessorIds], CopiesUsers = role.CopiesUsers,
+        PredecessorIds = [.. role.PredecessorIds], CopiesUsers = role.CopiesUsers, RestoreLock = role.RestoreLock,
         ConsistentBatch = role.ConsistentBatch, ReadableKeyspaces = role.Load?.KeptKeyspaces,
         Retention = TimeSpan.FromSeconds((double)role.RetentionSeconds),
         AppliedUntil = role.AppliedSecond == 0 ? null : DateTimeOffset.FromUnixTimeSeconds((long)role.AppliedSecond),
@@ -77,7 +86,7 @@ public sealed record KvClusterRole
         Kind = (ClusterRoleKind)Kind, Fence = Fence, Step = Step, Position = ByteString.CopyFrom(Position.Span),
         SourceClusterId = SourceClusterId, SuccessorClusterId = SuccessorClusterId, PredecessorIds = { PredecessorIds },
         AppliedSecond = (ulong)(AppliedUntil?.ToUnixTimeSeconds() ?? 0), CopiesUsers = CopiesUsers,
-        ConsistentBatch = ConsistentBatch,
+        ConsistentBatch = ConsistentBatch, RestoreLock = RestoreLock,
         Load = ReadableKeyspaces is null ? null : new() { KeptKeyspaces = { ReadableKeyspaces } },
         RetentionSeconds = (uint)Math.Clamp(Retention.TotalSeconds, 0, uint.MaxValue),
     };

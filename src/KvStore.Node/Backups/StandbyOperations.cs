@@ -133,10 +133,13 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     private async Task<ClusterMap> NewestMapAsync(MonotonicTime deadline) =>
         (await maps.AskLeaderAsync(deadline)).Map.Require(ClusterFeature.Standby);
 
-    /// <summary>Completes the fields of a role that need cluster version 7, and prepares the indexes for it.</summary>
+    /// <summary>Completes the fields that depend on the cluster version, and prepares the indexes.</summary>
     private async Task PrepareAsync(SetClusterRole change, MonotonicTime deadline)
     {
         var (map, next) = (await NewestMapAsync(deadline), change.Next);
+        if (next.Step > 0) next.RestoreLock = map.Role?.RestoreLock ?? "";
+        else if (next.RestoreLock.Length > 0) map.Require(ClusterFeature.ClosedRestores);
+
         if (!map.Supports(ClusterFeature.StandbyQueries)) (next.ConsistentBatch, next.Load) = (0, null);
         else if (next.Step > 0) next.Load = map.Role?.Load;
         else if (!GroupRole.IsStandby(next)) next.Load = null;

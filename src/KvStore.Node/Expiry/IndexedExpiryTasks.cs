@@ -29,7 +29,7 @@ internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, W
     public void Run(RaftNode raft, MonotonicTime now)
     {
         if (raft.Role != RaftRole.Leader
-            || replica.Machine is not { ExpiredRecords.MayExist: true, Role.IsClosed: false }
+            || replica.Machine is not { ExpiredRecords.MayExist: true, Role: { IsClosed: false, IsRestoring: false } }
             || now.Nanoseconds < Volatile.Read(ref _notBefore))
             return;
         Volatile.Write(ref _notBefore, long.MaxValue);

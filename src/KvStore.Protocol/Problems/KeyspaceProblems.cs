@@ -35,6 +35,15 @@ internal static class KeyspaceProblems
 
     private static IEnumerable<Problem> ReadOnly(ClusterReport cluster)
     {
+        if (cluster.Map.Role is { Kind: ClusterRoleKind.Primary, RestoreLock.Length: > 0 })
+            yield return new(ProblemKind.ClusterReadOnly, "The cluster is closed to writes.")
+            {
+                Evidence = "A restore of the whole cluster is unfinished.",
+                Effect = "All writes fail, and reads may miss keys.",
+                Remedy = "If the restore has stopped, run it again, or abandon it with `kvctl standby reopen`.",
+                Command = "kvctl standby status",
+            };
+
         if (cluster.Map.Role is not { Kind: ClusterRoleKind.ReadOnly } role) yield break;
         yield return new(ProblemKind.ClusterReadOnly, "The cluster is closed to writes.")
         {

@@ -21,7 +21,7 @@ internal sealed class StandbyService(StandbyOperations standby, ITimeSource time
         Kind = (ClusterRoleKind)role.Kind, Fence = role.Fence, Step = role.Step, AppliedSecond = role.AppliedSecond,
         SourceClusterId = role.SourceClusterId, SuccessorClusterId = role.SuccessorClusterId,
         PredecessorIds = { role.PredecessorIds }, CopiesUsers = role.CopiesUsers,
-        RetentionSeconds = role.RetentionSeconds,
+        RetentionSeconds = role.RetentionSeconds, RestoreLock = role.RestoreLock,
     };
 
     /// <summary>The name of a role in JSON.</summary>
@@ -55,7 +55,7 @@ internal sealed class StandbyService(StandbyOperations standby, ITimeSource time
                 SourceClusterId = next.SourceClusterId, SuccessorClusterId = next.SuccessorClusterId,
                 PredecessorIds = { next.PredecessorIds }, AppliedSecond = next.AppliedSecond,
                 Position = next.Position, CopiesUsers = next.CopiesUsers, RetentionSeconds = next.RetentionSeconds,
-                ConsistentBatch = next.ConsistentBatch,
+                ConsistentBatch = next.ConsistentBatch, RestoreLock = next.RestoreLock,
                 Load = next.Load is null ? null : new() { KeptKeyspaces = { next.Load.KeptKeyspaces } },
             },
         };

@@ -29,7 +29,22 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     private const int LongBytesMax = 20;
     private const uint OnlyRecord = 0;
 
-    public CommandResult Execute(HostedRange range, in CommandView command)
+    public CommandResult Execute(HostedRange range, in CommandView command) =>
+        RefusedWrites.DisturbsRestore(entry.Role, command)
+            ? RefusedWrites.DuringRestore(entry, range.Revision) : Run(range, command);
+
+    /// <summary>Returns the result of a CompareAndSwap whose comparison has failed.</summary>
+    public static CommandResult Mismatch(HostedRange range, ReadOnlySpan<byte> key, ulong now)
+    {
+        KeyValue? current = range.Store.TryReadNewest(key, out var found) ? found : null;
+        return new CommandResult(CommandStatus.Mismatch, range.Revision)
+        {
+            Current = current, RemainingTtlMilliseconds = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, now),
+        };
+    }
+
+    /// <summary>Executes a command or one put of a load. Such a put has no fence of its own.</summary>
+    private CommandResult Run(HostedRange range, in CommandView command)
     {
         // A new kind of command is proposed only after every node of the cluster supports it. An unknown command
         // therefore means that this replica's release is too old to continue.
@@ -62,23 +77,13 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         };
     }
 
-    /// <summary>Returns the result of a CompareAndSwap whose comparison has failed.</summary>
-    public static CommandResult Mismatch(HostedRange range, ReadOnlySpan<byte> key, ulong now)
-    {
-        KeyValue? current = range.Store.TryReadNewest(key, out var found) ? found : null;
-        return new CommandResult(CommandStatus.Mismatch, range.Revision)
-        {
-            Current = current, RemainingTtlMilliseconds = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, now),
-        };
-    }
-
     /// <summary>Applies the puts up to the first one that fails. A failed result means that nothing changed.</summary>
     private CommandResult Load(HostedRange range, in CommandView load)
     {
         var applied = 0;
         foreach (var put in load.Puts)
         {
-            var result = Execute(range, CommandView.ReadPut(put));
+            var result = Run(range, CommandView.ReadPut(put));
             if (result.Status == CommandStatus.Ok) applied++;
             else if (applied == 0) return result;
             else break;

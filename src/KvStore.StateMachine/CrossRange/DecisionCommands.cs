@@ -8,6 +8,7 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Standby;
 
 namespace KvStore.StateMachine.CrossRange;
 
@@ -72,6 +73,9 @@ internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTab
         if (command.Fence is { } fence && fences.Check(range, fence.Lock, fence.Token) is { } refused) return refused;
         if (!HoldsAllLocks(AttemptId.From(command.Attempt)) || LocateRecords(command, own) is not { } records)
             return Aborted;
+        if (RefusedWrites.DisturbsRestore(entry.Role, command, records))
+            return RefusedWrites.DuringRestore(entry, range.Revision);
+
         var response = command.Writes ? Commit(command, records) : command.Response.ToByteArray();
         var result = new CommandResult((CommandStatus)command.Status, range.Revision, command.Succeeded)
         {

@@ -225,6 +225,7 @@ internal enum RefusalCode
     RoleChanged = 1202,
     StandbyWithIndexes = 1203,
     UniqueIndexNotBuilt = 1204,
+    ClusterIsRestoring = 1205,
     UniqueIndexFailed = 330,
     StandbyIsLoading = 331,
 

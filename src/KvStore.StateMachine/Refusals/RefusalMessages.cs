@@ -99,6 +99,9 @@ internal static class RefusalMessages
         RefusalCode.ClusterIsReadOnly =>
             "the cluster is read-only and accepts no writes; nothing changed. Write to the promoted standby, or run "
             + "kvctl standby reopen",
+        RefusalCode.ClusterIsRestoring =>
+            "the cluster accepts no writes until its restore has finished; nothing changed. If the restore has "
+            + "stopped, run it again (kvctl restore), or abandon it with kvctl standby reopen",
         RefusalCode.RoleChanged => "another process has changed the role of the cluster; nothing changed",
         RefusalCode.StandbyWithIndexes => "a cluster with indexes cannot become a standby; drop them first",
         RefusalCode.UniqueIndexNotBuilt =>

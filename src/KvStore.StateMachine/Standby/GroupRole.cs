@@ -18,6 +18,9 @@ internal sealed class GroupRole
     /// <summary>Whether the group refuses the writes of clients, and expires neither keys nor leases.</summary>
     public bool IsClosed => _record is { Kind: not ClusterRoleKind.Primary };
 
+    /// <summary>Whether only the restore of the whole cluster may write keys.</summary>
+    public bool IsRestoring => _record is { RestoreLock.Length: > 0 };
+
     /// <summary>Whether another cluster may have newer writes, so that the group serves only stale reads.</summary>
     public bool IsReplaced => _record is { IsReplaced: true };
 
@@ -40,5 +43,6 @@ internal sealed class GroupRole
         cluster is null ? null : new()
         {
             Kind = cluster.Kind, Fence = cluster.Fence, IsReplaced = cluster.IsReplaced, Load = cluster.Load,
+            RestoreLock = cluster.RestoreLock,
         };
 }

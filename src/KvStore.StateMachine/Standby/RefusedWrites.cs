@@ -1,5 +1,7 @@
+using System.Text;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -10,13 +12,12 @@ using MapCase = KvStore.StateMachine.Protos.Commands.ChangeClusterMap.ChangeOneo
 
 namespace KvStore.StateMachine.Standby;
 
-/// <summary>Decides which commands a standby or a read-only cluster refuses.</summary>
+/// <summary>Decides which commands a cluster refuses while it is a standby, read-only or being restored.</summary>
 internal static class RefusedWrites
 {
     /// <summary>Returns the refusal of a client's command, or null if the command may be executed.</summary>
     public static CommandResult? Check(EntryContext entry, scoped in CommandView command, Revision revision) =>
-        entry.Role.IsClosed && (RefusesReads(entry) || command.Kind != CommandKind.Transaction
-            || MayWrite(Transaction.Parser.ParseFrom(command.Transaction)))
+        entry.Role.IsClosed && (RefusesReads(entry) || MayWrite(command))
             ? entry.Refuse(CommandStatus.FailedPrecondition, revision, RefusalIn(entry.Role.Record!.Kind)) : null;
 
     /// <summary>
@@ -27,6 +28,9 @@ internal static class RefusedWrites
     {
         var refusal = command.CommandCase switch
         {
+            Case.ChangeClusterMap when map?.Role is { RestoreLock.Length: > 0 }
+                && command.ChangeClusterMap is { DropKeyspace: not null, FollowerFence: 0 } =>
+                new Refusal(RefusalCode.ClusterIsRestoring),
             Case.ChangeClusterMap => CheckChange(GroupRole.Of(map?.Role), command.ChangeClusterMap.FollowerFence,
                 IsDefinition(command.ChangeClusterMap)),
             Case.ChangeUsers => CheckChange(GroupRole.Of(map?.Role), command.ChangeUsers.FollowerFence,
@@ -43,6 +47,22 @@ internal static class RefusedWrites
     /// <summary>Returns the transient refusal of a transaction that reads keys which a standby is loading.</summary>
     public static CommandResult? CheckRead(EntryContext entry, KeyspaceId keyspace) => entry.Role.IsLoading(keyspace)
         ? entry.Refuse(CommandStatus.ResourceExhausted, default, new(RefusalCode.StandbyIsLoading)) : null;
+
+    /// <summary>Whether a command is a client's write, which an unfinished restore could undo.</summary>
+    public static bool DisturbsRestore(GroupRole role, scoped in CommandView command) =>
+        role.IsRestoring && Encoding.UTF8.GetString(command.Fence.Lock) != role.Record!.RestoreLock
+        && MayWrite(command);
+
+    /// <summary>
+    /// Decides the same for a transaction across groups, whose fence only the coordinator knows. The steps of an index
+    /// build write only entries, and the restore waits for them.
+    /// </summary>
+    public static bool DisturbsRestore(GroupRole role, DecideTransaction command, LocatedPart records) =>
+        role.IsRestoring && command.Writes && command.Fence?.Lock != role.Record!.RestoreLock
+        && !records.Shares.Exists(share => share.Transaction.IndexRepair is not null);
+
+    public static CommandResult DuringRestore(EntryContext entry, Revision revision) =>
+        entry.Refuse(CommandStatus.FailedPrecondition, revision, new(RefusalCode.ClusterIsRestoring));
 
     /// <summary>A follower's change needs the newest fence, and any other write needs an open cluster.</summary>
     private static Refusal? CheckChange(GroupRoleRecord? role, ulong fence, bool isWrite) =>
@@ -80,6 +100,9 @@ internal static class RefusedWrites
     /// <summary>A transaction that only reads promises current values, which another cluster may have.</summary>
     private static bool RefusesReads(EntryContext entry) => entry.Role.IsReplaced
         || (entry.Role.FollowsBackup && ClusterFeature.StaleOnlyStandbys.IsEnabledAt(entry.ClusterVersion));
+
+    private static bool MayWrite(scoped in CommandView command) =>
+        command.Kind != CommandKind.Transaction || MayWrite(Transaction.Parser.ParseFrom(command.Transaction));
 
     private static bool MayWrite(Transaction transaction) => transaction.Success.Concat(transaction.Failure)
         .Any(operation => operation.Put is not null || operation.Delete is not null

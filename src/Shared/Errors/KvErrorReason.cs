@@ -87,7 +87,7 @@ public enum KvErrorReason
     IndexNotReady = 72,
     /// <summary>The prefix has no index of this name.</summary>
     IndexNotFound = 73,
-    /// <summary>The cluster is a standby or is read-only, so it refuses writes, leases and locks.</summary>
+    /// <summary>The cluster refuses writes, because it is a standby, read-only or being restored.</summary>
     Standby = 80,
     /// <summary>The standby is loading the keyspace from a full backup, so it cannot be read yet.</summary>
     StandbyLoading = 330,

@@ -129,6 +129,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature StaleOnlyStandbys = new(10, "refusing read-only transactions on a standby");
     /// <summary>It changes no state, but nodes of earlier releases would present the trial as a primary.</summary>
     public static readonly ClusterFeature TrialPromotions = new(10, "a trial promotion");
+    public static readonly ClusterFeature ClosedRestores = new(10, "closing a cluster during its restore");
     public static readonly ClusterFeature CountedDowntime = new(10, "counting downtime against the TTLs of keys");
     public static readonly ClusterFeature DroppedGrants = new(10, "removing the grants of a dropped keyspace");
     public static readonly ClusterFeature OwnLocksByDefault = new(10, "giving a new keyspace its own locks by default");

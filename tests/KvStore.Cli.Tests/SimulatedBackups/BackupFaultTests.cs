@@ -35,7 +35,8 @@ public sealed class BackupFaultTests
         var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
         // Kill kvctl after each step of the restore in turn: raising the counters, writing the restore marker, taking
-        // the lock and loading the keys. The loop omits the step that completes the restore, and the lock's release.
+        // the lock, closing the cluster, loading the keys and opening the cluster. The loop omits the step that
+        // completes the restore, and the lock's release.
         var last = scene.Life.Steps - before;
         Assert.InRange(last, 5, 2 * whole.Count + 5);
         for (var step = 1; step < last - 1; step++)

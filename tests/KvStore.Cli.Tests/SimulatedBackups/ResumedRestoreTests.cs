@@ -47,12 +47,41 @@ public sealed class ResumedRestoreTests : IDisposable
     }
 
     [Scenario]
-    public void No_deleted_key_of_a_finished_batch_returns_to_a_whole_cluster()
+    public void No_deleted_key_returns_to_a_whole_cluster()
+    {
+        var saved = Write();
+        Done(_scene.CreateAsync(_scene.Cluster));
+
+        var refusals = 0;
+        for (var step = 1; ; step++)
+        {
+            using var target = _scene.NewCluster();
+            _scene.Life.FailAfter(step, Killed);
+            Record.Exception(() => Restore(target, RestoreTarget.WholeCluster));
+            _scene.Life.Revive();
+            if (step > 1 && target.Entries("system").Count == 0) break;
+
+            var restored = KeysOf(target, "app/");
+            var refusal = Record.Exception(() => target.Call(async client => await client.DeleteAsync("app/key/1")));
+            var deleted = restored.Except(KeysOf(target, "app/")).ToList();
+            if (refusal is not null) refusals++;
+
+            Restore(target, RestoreTarget.WholeCluster);
+            Assert.Equal(saved.Except(deleted), KeysOf(target, "app/"));
+            target.Call(async client => await client.PutAsync("open", ""));
+        }
+
+        Assert.NotEqual(0, refusals);
+    }
+
+    [Scenario]
+    public void No_deleted_key_of_a_finished_batch_returns_to_a_whole_cluster_of_version_9()
     {
         var saved = Write();
         _scene.Cluster.Call(async client => await client.PutAsync("zone", ""));
         Done(_scene.CreateAsync(_scene.Cluster));
         using var target = _scene.NewCluster();
+        target.ClusterVersion = 9;
         target.BeforeLoading = () =>
         {
             if (KeysOf(target, "app/").Count == saved.Count) throw Killed;

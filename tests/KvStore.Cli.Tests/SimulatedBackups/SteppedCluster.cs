@@ -55,6 +55,9 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     /// <summary>Runs after each conditional put of a restore.</summary>
     public Action? AfterCreating { get; set; }
 
+    /// <summary>Runs before each change of the cluster's role.</summary>
+    public Action? BeforeSettingRole { get; set; }
+
     /// <summary>Receives the version that a restore expects a job to have.</summary>
     public Action<ulong>? BeforeRaisingVersion { get; set; }
 

@@ -19,8 +19,11 @@ internal sealed class SteppedSite(SteppedCluster cluster, Notices notices) : IKv
 
     public Task<KvClusterRole> GetRoleAsync(CancellationToken token) => cluster.Step(() => _calls.GetRoleAsync(token));
 
-    public Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken token) =>
-        cluster.Step(() => _calls.SetRoleAsync(expected, role, token));
+    public Task SetRoleAsync(KvClusterRole expected, KvClusterRole role, CancellationToken token)
+    {
+        cluster.BeforeSettingRole?.Invoke();
+        return cluster.Step(() => _calls.SetRoleAsync(expected, role, token));
+    }
 
     public Task<bool> CloseReplacedAsync(string successorClusterId, int generation, CancellationToken token) =>
         cluster.Step(() => _calls.CloseReplacedAsync(successorClusterId, generation, token));

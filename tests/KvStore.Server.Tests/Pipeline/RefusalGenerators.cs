@@ -28,7 +28,7 @@ internal static class RefusalGenerators
             MigratedRecordsOutOfOrder, InvalidMigratedKey, CreatedAfterModification, MigratedLeasesTooLarge,
             ClusterIsStandby, ClusterIsReadOnly, RoleChanged, StandbyWithIndexes, StandbyIsLoading, MapWithoutNodes,
             NodeIdIsZero, MetaGroupMissing, ReplicaIdIsZero, DuplicateKeyspaceName, SeveralArrayFields,
-            EntryIndexWorkFull, InvalidIndexCondition, EntriesElsewhere, MisplacedTenantField,
+            EntryIndexWorkFull, InvalidIndexCondition, EntriesElsewhere, MisplacedTenantField, ClusterIsRestoring,
         ],
         ["fr"] = [FlawedValue],
         ["i"] = [UnknownRelation, UnknownSortOrder, UnknownNodeState],

@@ -4,6 +4,7 @@
 
 use_StaleOnlyStandbys() { :; } # Only a standby behaves differently, and the follower sends no transactions.
 use_TrialPromotions() { :; }   # The script ends with a trial promotion of its standby.
+use_ClosedRestores() { :; }    # The script ends with the restore of a whole cluster.
 
 # Only the web console signs out.
 use_SignOuts() { :; }
