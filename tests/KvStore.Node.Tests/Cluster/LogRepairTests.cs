@@ -37,6 +37,62 @@ public sealed class LogRepairTests : IDisposable
         Assert.Equal(ids, ReplicaIds(Group));
     }
 
+    [Theory, InlineData(2), InlineData(3)]
+    public void Nodes_that_crashed_with_idle_groups_heal_without_a_rebuild(int corrupt)
+    {
+        StartCluster();
+        var entries = Put(count: 5);
+        var ids = ReplicaIds(Group).Concat(ReplicaIds(GroupId.Meta)).ToList();
+        foreach (var node in Nodes) node.Crash();
+
+        // The first node loses the last entry of its log.
+        for (var i = 0; i < corrupt; i++) Corrupt(Nodes[i], Group, entries[^(1 + i)]);
+        foreach (var node in Nodes) node.Start();
+
+        Assert.All(Nodes, node => Assert.True(node.Node.RunsReplica(GroupId.Meta)));
+        Assert.Equal(3 - corrupt, Nodes.Count(node => node.Node.RunsReplica(Group)));
+        AssertHealed(Group);
+        Assert.Equal(ids, ReplicaIds(Group).Concat(ReplicaIds(GroupId.Meta)));
+    }
+
+    [Fact]
+    public void A_replica_that_lost_its_last_entry_in_a_crash_does_not_vote_for_a_log_without_it()
+    {
+        StartCluster();
+        Stop(Nodes[2]);
+        var last = Put(count: 2)[^1];
+        foreach (var node in Nodes.Take(2)) node.Crash();
+        Corrupt(Nodes[0], Group, last);
+
+        Nodes[0].Start();
+        Nodes[2].Start();
+        _cluster.RunFor(TimeSpan.FromSeconds(15));
+        Assert.Null(_cluster.LeaderOf(Group));
+        Assert.NotNull(_cluster.LeaderOf(GroupId.Meta));
+
+        Nodes[1].Start();
+        AssertHealed(Group);
+    }
+
+    [Fact]
+    public void A_checkpoint_covers_the_last_entry_that_a_crashed_node_has_lost()
+    {
+        StartCluster();
+        var (victim, last) = (Nodes[0], Put(count: 2)[^1]);
+        _cluster.WaitUntilConverged(Group);
+        var hole = BatchesOf(victim, (Group, last));
+        victim.RequestCheckpoints();
+        _cluster.RunFor(TimeSpan.FromSeconds(1));
+        foreach (var node in Nodes) node.Crash();
+        Corrupt(victim, hole);
+
+        victim.Start();
+
+        Assert.True(victim.Node.RunsReplica(Group));
+        foreach (var node in Nodes.Skip(1)) node.Start();
+        AssertHealed(Group);
+    }
+
     [Theory, InlineData(true), InlineData(false)]
     public void The_meta_group_heals_with_or_without_a_map_in_its_checkpoints(bool checkpointsMap)
     {

@@ -54,6 +54,7 @@ internal sealed record CaseSetup
         ValueBytes = 8 << random.Next(5);
         WritesInTurns = random.Next(2) == 0;
         DeletePercent = random.Next(3) == 0 ? random.Next(1, 20) : 0;
+        CrashesWithIdleGroups = Nodes > 1 && Focus is null && random.Next(2) == 0;
     }
 
     /// <summary>The values that <see cref="Focus"/> can have, besides null.</summary>
@@ -65,6 +66,8 @@ internal sealed record CaseSetup
     public DiskFaultKind? OnlyFault { get; }
     public int FaultsAtOnceMax { get; }
     public FileAge Age { get; }
+    /// <summary>Whether the only faults are in recent batches of the WALs, after all nodes have crashed.</summary>
+    public bool CrashesWithIdleGroups { get; }
 
     public bool IsEncrypted { get; }
     public bool Compresses { get; }

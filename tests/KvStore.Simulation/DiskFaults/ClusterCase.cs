@@ -11,6 +11,9 @@ internal sealed class ClusterCase : IDisposable
 {
     private const int StepsMax = 6;
 
+    /// <summary>The time within which all nodes have written and sealed an entry.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(100);
+
     private readonly int _seed;
     private readonly Random _random;
     private readonly CaseSetup _setup;
@@ -48,7 +51,8 @@ internal sealed class ClusterCase : IDisposable
             var replicas = ReplicaIds();
 
             if (_setup.FlipsBitsInBackups) BackUpWithFlippedBits();
-            for (var steps = _random.Next(1, StepsMax + 1); steps > 0; steps--) Step();
+            if (_setup.CrashesWithIdleGroups) CrashWithIdleGroups();
+            else for (var steps = _random.Next(1, StepsMax + 1); steps > 0; steps--) Step();
             RequireHealing("after the faults");
 
             if (_random.Next(3) == 0 || _setup.Nodes == 1) RestartAll();
@@ -158,6 +162,29 @@ internal sealed class ClusterCase : IDisposable
         }
 
         _cluster.Poll(HasLeaders, 2 * FaultyCluster.CallTime);
+    }
+
+    /// <summary>
+    /// Makes single writes, during which the other groups are idle, and kills all nodes. Two or three nodes then lose
+    /// a batch of a different write each, so every entry keeps two good copies.
+    /// </summary>
+    private void CrashWithIdleGroups()
+    {
+        List<(Machine Machine, WrittenBlock Block)> victims = [];
+        foreach (var machine in Shuffled(_cluster.Machines).Take(_random.Next(2, _setup.Nodes + 1)))
+        {
+            _cluster.RunFor(SettleTime);
+            var wal = new WalCoverage(machine);
+            _writer.Write(count: 1);
+            _cluster.RunFor(SettleTime);
+            if (wal.FindFirstWritten() is { } block) victims.Add((machine, block));
+        }
+
+        _writer.Write(_random.Next(2));
+        foreach (var machine in _cluster.Machines) _cluster.Kill(machine);
+        foreach (var (machine, block) in victims.Where(victim => victim.Block.IsUnchanged))
+            _faults.FlipBitIn(machine, block);
+        foreach (var machine in Shuffled(_cluster.Machines)) machine.Start();
     }
 
     private void Write() => _writer.Write(_random.Next(1, _random.Next(2) == 0 ? 30 : _writer.KeyCount));

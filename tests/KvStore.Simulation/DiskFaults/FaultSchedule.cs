@@ -45,6 +45,13 @@ internal sealed class FaultSchedule(FaultyCluster cluster, CaseSetup setup, Rand
         Collect(machine, "backup");
     }
 
+    /// <summary>Flips a bit without asking <see cref="GoodCopies"/>, so the caller must leave a good copy.</summary>
+    public void FlipBitIn(Machine machine, WrittenBlock block)
+    {
+        machine.Disk.FlipBitAt(random, block.Path, block.Offset + random.Next(block.Content.Length));
+        Collect(machine, "crashed");
+    }
+
     private void Collect(Machine machine, string moment)
     {
         foreach (var fault in machine.Disk.Faults.Skip(_injected.Count(known => known.Node == machine.Id)))

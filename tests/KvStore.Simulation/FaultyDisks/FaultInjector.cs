@@ -33,7 +33,7 @@ internal sealed class FaultInjector(IFileSystem disk, FaultTargets targets, Func
 
         switch (kind)
         {
-            case DiskFaultKind.FlippedBit: return Flip(path, offset, ChooseBit(random));
+            case DiskFaultKind.FlippedBit: return FlipBitAt(random, path, offset);
 
             case DiskFaultKind.ZeroedBlocks:
                 Write(path, start, new byte[blocks.Length]);
@@ -82,6 +82,8 @@ internal sealed class FaultInjector(IFileSystem disk, FaultTargets targets, Func
         undo = () => Flip(path, offset, bit);
         return Flip(path, offset, bit);
     }
+
+    public DiskFault FlipBitAt(Random random, string path, long offset) => Flip(path, offset, ChooseBit(random));
 
     public byte[] Read(string path)
     {

@@ -42,6 +42,11 @@ internal sealed class SeededDisk : IFileSystem
             if (_injector.Inject(random) is { } fault) _faults.Add(fault);
     }
 
+    public void FlipBitAt(Random random, string path, long offset)
+    {
+        lock (_lock) _faults.Add(_injector.FlipBitAt(random, path, offset));
+    }
+
     /// <summary>Flips a bit only while the action runs, as a bad cable does. The action must not write.</summary>
     public void WithFlippedBit(Random random, Action read)
     {

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.Simulation.MemoryStorage;
+using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
 using KvStore.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -19,12 +20,14 @@ public sealed class WalSalvageTests
 
     private readonly MemoryFileSystem _disk = new();
 
-    [Fact]
-    public void No_fault_yields_a_wrong_log_even_if_the_power_fails_during_the_salvage()
+    private enum Ending { Shutdown, Crash }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void No_fault_yields_a_wrong_log_even_if_the_power_fails_during_the_salvage(bool crashes)
     {
         for (ulong seed = 1; seed <= (ulong)TestSize.Of(300, 5000); seed++)
         {
-            var (disk, faults, truth) = RandomHistory(seed);
+            var (disk, faults, truth) = RandomHistory(seed, crashes ? Ending.Crash : Ending.Shutdown);
             List<string> what = [$"seed {seed}"];
             if (seed % 3 == 0) what.Add(seed % 9 == 0 ? faults.InVotes() : faults.InOneCopyOfVotes());
             for (ulong i = 0; i <= seed % 4; i++) what.Add(faults.InSegments());
@@ -49,7 +52,7 @@ public sealed class WalSalvageTests
     {
         for (ulong seed = 1; seed <= (ulong)TestSize.Of(150, 3000); seed++)
         {
-            var (disk, faults, truth) = RandomHistory(seed);
+            var (disk, faults, truth) = RandomHistory(seed, Ending.Shutdown);
             string what = $"seed {seed}: {faults.InOldBatches()}; {faults.InOldBatches()}; {faults.InOneCopyOfVotes()}";
 
             using var wal = Start(disk);
@@ -71,6 +74,85 @@ public sealed class WalSalvageTests
         using var salvaged = Start(_disk, Options());
         Assert.Equal([(false, 1UL, 3UL), (false, 3UL, 70UL)],
             salvaged.TakeRecovered().Select(log => (log.IsEndUnknown, log.First.Value, log.Last.Value)));
+    }
+
+    [Theory, InlineData(3), InlineData(100)]
+    public void After_a_crash_the_next_batch_tells_where_every_log_ends(int groups)
+    {
+        WalOptions options = Options(segmentBytes: 1 << 20, targetBytes: 4 << 20);
+        Random random = new(groups);
+        List<TrueLog> truth = [.. Enumerable.Range(1, groups).Select(id => new TrueLog(new GroupId((ulong)id)))];
+        using (var wal = Open(_disk, options))
+        {
+            foreach (TrueLog log in truth) wal.Write(Batch(log.Extend(random)).Vote(log.Group.Value, 1));
+            for (int i = 0; i < 20; i++) wal.Write(truth[random.Next(groups - 1)].Change(random));
+        }
+
+        // The loss of the last batch, which no later one has sealed, is a torn write.
+        foreach (BatchDescriptor hit in BatchesOf(First).SkipLast(1).TakeLast(20))
+        {
+            MemoryFileSystem disk = _disk.CrashClone(0);
+            disk.Flip(First, hit.Offset + random.Next(hit.Header.TotalBytes));
+
+            using var salvaged = Start(disk, options);
+            Assert.All(salvaged.TakeRecovered().Zip(truth),
+                pair => Assert.True(!pair.First.IsEndUnknown && pair.Second.Matches(pair.First), $"{hit}"));
+        }
+    }
+
+    [Fact]
+    public void A_hole_that_is_longer_than_the_next_batch_remembers_leaves_the_other_ends_unknown()
+    {
+        using (var wal = Open(_disk, Options(segmentBytes: 1 << 20)))
+        {
+            wal.Write(Batch(Append(1, 1, 1)).Vote(1, 1));
+            wal.Write(Batch(Append(1, 2, 2)));
+            WalBatch wide = Batch();
+            for (ulong group = 2; group <= 100; group++) wide.Vote(group, 1).Records.Add(Append(group, 1, 1));
+            wal.Write(wide);
+            wal.Seal();
+        }
+        foreach (BatchDescriptor hit in BatchesOf(First).Skip(2).Take(2)) _disk.Flip(First, hit.Offset);
+
+        using var salvaged = Start(_disk, Options(segmentBytes: 1 << 20));
+        Assert.Equal([1UL], salvaged.TakeRecovered().Where(log => log.IsEndUnknown).Select(log => log.Group.Value));
+    }
+
+    [Fact]
+    public void A_log_whose_only_copy_was_a_lost_repetition_is_not_taken_for_empty()
+    {
+        WalOptions options = Options(segmentBytes: 8 * Block);
+        using (var wal = Open(_disk, options))
+        {
+            wal.Write(Batch(Append(1, 1, 1)).Vote(1, 1).Vote(2, 1));
+            for (ulong i = 1; i <= 7; i++) wal.Write(Batch(Append(2, i, i), Compacted(2, i)));
+        }
+        Start(_disk, options).Dispose();
+        const string Second = $"{WalDirectory}/00000002.wal";
+        BatchDescriptor repetition = BatchesOf(Second)[^1];
+
+        // This run finds the entry in the repetition, and releases the segment with the original.
+        using (var wal = Open(_disk, options)) wal.Write(Batch(Append(2, 8, 8)));
+        _disk.Flip(Second, repetition.Offset);
+
+        using var salvaged = Start(_disk, options);
+        WalGroupRecovery log = salvaged.TakeRecovered()[0];
+        Assert.True(log.IsEndUnknown || log.Last == new LogIndex(1));
+    }
+
+    [Fact]
+    public void A_removal_in_a_hole_leaves_the_end_of_that_log_unknown()
+    {
+        using (var wal = Open(_disk))
+        {
+            wal.Write(Batch(Append(1, 1, 1), Append(2, 1, 1)).Vote(1, 1).Vote(2, 1));
+            wal.Write(Batch(Removed(1)));
+            wal.Seal();
+        }
+        _disk.Flip(First, 2 * Block);
+
+        using var salvaged = Start(_disk, Options());
+        Assert.Equal([true, false], salvaged.TakeRecovered().Select(log => log.IsEndUnknown));
     }
 
     [Fact]
@@ -209,7 +291,14 @@ public sealed class WalSalvageTests
         return wal;
     }
 
-    private static (MemoryFileSystem, WalFaults, Dictionary<GroupId, TrueLog>) RandomHistory(ulong seed)
+    private List<BatchDescriptor> BatchesOf(string path)
+    {
+        using var file = _disk.Open(path, FileOpen.ReadOnly);
+        using ReadBuffer buffer = new();
+        return SegmentScan.Read(file, number: 1, Id, buffer).Batches;
+    }
+
+    private static (MemoryFileSystem, WalFaults, Dictionary<GroupId, TrueLog>) RandomHistory(ulong seed, Ending ending)
     {
         MemoryFileSystem disk = new();
         Random random = new((int)seed);
@@ -220,8 +309,16 @@ public sealed class WalSalvageTests
         WriteSome();
         WalFaults faults = new(disk, WalDirectory, seed);
         WriteSome();
-        wal.Finish();
+        if (ending == Ending.Shutdown) wal.Finish();
+        else SealAndWitness();
         return (disk, faults, truth);
+
+        // A vote records the witness in both of its copies, so that no lost batch passes for a torn write.
+        void SealAndWitness()
+        {
+            wal.Seal();
+            wal.Write(truth[new GroupId(1)].VoteAgain());
+        }
 
         void WriteSome()
         {
@@ -263,8 +360,11 @@ public sealed class WalSalvageTests
             return Batch(Extend(random)).Vote(group.Value, _term);
         }
 
+        public WalBatch VoteAgain() => Batch().Vote(group.Value, ++_term);
+
         public bool Matches(WalGroupRecovery found) =>
             found.HardState.Term.Value == _term && found.Last.Value == (ulong)_entries.Count
+            && found.TermAt(found.Last) == _entries[^1].Term
             && found.CompactedIndex.Value <= (ulong)_compacted
             && found.EntriesAfter(found.First.Previous).All(entry => _entries[(int)entry.Index.Value - 1] is var own
                 && own.Term == found.TermAt(entry.Index) && own.Payload.Span.SequenceEqual(entry.Payload.Span));
