@@ -17,6 +17,8 @@ internal sealed class PartialLog
     private readonly Term _appliedTerm;
     private readonly bool _mayContradictCheckpoint;
     private readonly List<Entry> _newestFirst;
+    /// <summary>Substitutes for the oldest known entry while the gap includes the log's last entry.</summary>
+    private readonly (LogIndex Index, Term Term) _afterLast;
     /// <summary>The term of the entry before <see cref="First"/>, or None if it is unknown.</summary>
     private Term _previousTerm;
 
@@ -27,6 +29,8 @@ internal sealed class PartialLog
         (_group, _applied, _appliedTerm) = (log.Group, new LogIndex(state.AppliedIndex), new Term(state.AppliedTerm));
         _newestFirst = [.. log.EntriesAfter(log.First.Previous).Reverse()];
         Bytes = _newestFirst.Sum(entry => (long)entry.Size);
+        _afterLast = (log.Last.Next, log.LastTerm);
+        _previousTerm = _newestFirst.Count == 0 ? log.LastTerm : Term.None;
 
         // The node may have crashed after it installed a snapshot, and before it discarded the old log.
         _mayContradictCheckpoint = state.Installed && log.CompactedIndex < _applied;
@@ -35,7 +39,8 @@ internal sealed class PartialLog
     public long Bytes { get; private set; }
 
     /// <summary>The oldest entry that is known.</summary>
-    public Entry First => _newestFirst[^1];
+    public (LogIndex Index, Term Term) First =>
+        _newestFirst is [.., var oldest] ? (oldest.Index, oldest.Term) : _afterLast;
 
     /// <summary>Whether the known entries provably continue the checkpoint.</summary>
     public bool IsComplete => First.Index == _applied.Next

@@ -29,7 +29,8 @@ internal sealed class StoreCopy(GroupReplica stopped, WalGroupRecovery log)
     /// <summary>
     /// The lowest index of a usable snapshot. The log has every entry after that index, and knows the term at it.
     /// </summary>
-    public LogIndex IndexMin { get; private set; } = log.HasGap ? log.First : log.CompactedIndex;
+    public LogIndex IndexMin { get; private set; } =
+        log.HasGap ? LogIndex.Min(log.First, log.Last) : log.CompactedIndex;
 
     /// <summary>Takes note of the entries that a full WAL has discarded since the start of the node.</summary>
     public void NoteFirstEntry(LogIndex first) => IndexMin = LogIndex.Max(IndexMin, first.Previous);

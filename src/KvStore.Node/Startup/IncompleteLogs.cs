@@ -27,8 +27,8 @@ internal static class IncompleteLogs
 
         // After a crash, the log may contradict an installed snapshot. Only an equal term rules that out.
         var next = new LogIndex(state.AppliedIndex).Next;
-        var isCovered = next > log.First
-            || (next == log.First && (!state.Installed || log.TermAt(next) == new Term(state.AppliedTerm)));
+        var hasAppliedTerm = log.TermAt(LogIndex.Min(next, log.Last)) == new Term(state.AppliedTerm);
+        var isCovered = next > log.First || (next == log.First && (!state.Installed || hasAppliedTerm));
         var remedy = IsRepairable(state, log) ? FetchRemedy : Remedy;
         return isCovered ? null
             : $"the WAL was corrupted, and lacks entries of group {log.Group} before entry {log.First}. {remedy}";

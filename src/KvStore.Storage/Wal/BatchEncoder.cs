@@ -20,6 +20,7 @@ internal sealed unsafe class BatchEncoder : IDisposable
     private int _capacity;
     private int _length;
     private uint _records;
+    private bool _hasSeal;
     /// <summary>The offset of the Entries record that is being written, or 0 if there is none.</summary>
     private int _openRecord;
     private int _openEntries;
@@ -34,7 +35,8 @@ internal sealed unsafe class BatchEncoder : IDisposable
 
     /// <summary>The size that the batch would have on disk if it were finished now.</summary>
     public int TotalBytes => WalFormat.Align(_length);
-    public bool IsEmpty => _records == 0;
+    /// <summary>Whether the batch has no record besides its Seal record.</summary>
+    public bool IsEmpty => _records == (_hasSeal ? 1 : 0);
     /// <summary>The offset of the next byte from the start of the batch.</summary>
     public int Position => _length;
 
@@ -43,6 +45,7 @@ internal sealed unsafe class BatchEncoder : IDisposable
         if (_capacity > KeptBytesMax) Resize(KeptBytesMax);
         _length = WalFormat.BatchHeaderBytes;
         _records = 0;
+        _hasSeal = false;
         _openRecord = 0;
     }
 
@@ -89,10 +92,23 @@ internal sealed unsafe class BatchEncoder : IDisposable
         _records++;
     }
 
-    public void AddSeal()
+    /// <summary>Begins the batch's first record. Call <see cref="AddLogEnd"/> for each of the log ends next.</summary>
+    public void BeginSeal(ulong since, int logEnds)
     {
-        WriteRecordHeader(Take(WalFormat.RecordHeaderBytes), WalRecordKind.Seal, default, 0);
+        Invariant.That(_records == 0);
+        Span<byte> at = Take(WalFormat.RecordHeaderBytes + WalFormat.SealPrefixBytes);
+        WriteRecordHeader(at, WalRecordKind.Seal, default, WalFormat.SealPrefixBytes + logEnds * WalFormat.LogEndBytes);
+        WalFormat.Put64(at[16..], since);
+        _hasSeal = true;
         _records++;
+    }
+
+    public void AddLogEnd(LogEnd end)
+    {
+        Span<byte> at = Take(WalFormat.LogEndBytes);
+        WalFormat.Put64(at, end.Group.Value);
+        WalFormat.Put64(at[8..], end.Index.Value);
+        WalFormat.Put64(at[16..], end.Term.Value);
     }
 
     /// <summary>
@@ -107,7 +123,7 @@ internal sealed unsafe class BatchEncoder : IDisposable
         Span<byte> batch = new(_buffer, total);
         uint checksum = Crc32C.Append(_seed, batch[WalFormat.BatchHeaderBytes..]);
         new BatchHeader(_walId, segment, sequence, floor, (uint)(offset / WalFormat.BlockBytes), body, _records,
-            checksum).Write(batch, _seed);
+            checksum, _hasSeal ? WalFormat.Version : WalFormat.HeadVersion).Write(batch, _seed);
         return batch;
     }
 

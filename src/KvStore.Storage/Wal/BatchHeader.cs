@@ -5,7 +5,7 @@ namespace KvStore.Storage.Wal;
 /// so a valid header proves that all earlier batches were durable, even if its own body is torn.
 /// </summary>
 internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Sequence, ulong Floor, uint Block,
-    uint BodyBytes, uint Records, uint BodyChecksum)
+    uint BodyBytes, uint Records, uint BodyChecksum, ushort Version)
 {
     private const uint BodyBytesMax = int.MaxValue - 2 * WalFormat.BlockBytes;
 
@@ -13,15 +13,15 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
     public int TotalBytes => WalFormat.Align(WalFormat.BatchHeaderBytes + (long)BodyBytes);
 
     /// <summary>
-    /// Whether the batch contains only a Seal record, which proves that the preceding batch was synced. The body's size
-    /// identifies it, because no other record is as short.
+    /// Whether the batch contains only a Seal record, which proves that the preceding batch was synced. In version
+    /// 1, the body's size identifies it, because no other record is as short.
     /// </summary>
-    public bool IsSeal => Records == 1 && BodyBytes == WalFormat.RecordHeaderBytes;
+    public bool IsSeal => Records == 1 && (Version == WalFormat.Version || BodyBytes == WalFormat.RecordHeaderBytes);
 
     public void Write(Span<byte> at, uint seed)
     {
         WalFormat.Put32(at, WalFormat.BatchMagic);
-        WalFormat.Put16(at[4..], WalFormat.Version);
+        WalFormat.Put16(at[4..], Version);
         WalFormat.Put16(at[6..], 0);
         WalFormat.Put64(at[8..], WalId);
         WalFormat.Put64(at[16..], Segment);
@@ -45,7 +45,8 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
         if (WalFormat.Get32(at[60..]) != Crc32C.Append(seed, at[..60])) return false;
         header = new BatchHeader(WalFormat.Get64(at[8..]), WalFormat.Get64(at[16..]), WalFormat.Get64(at[24..]),
             WalFormat.Get64(at[32..]),
-            WalFormat.Get32(at[40..]), WalFormat.Get32(at[44..]), WalFormat.Get32(at[48..]), WalFormat.Get32(at[52..]));
+            WalFormat.Get32(at[40..]), WalFormat.Get32(at[44..]), WalFormat.Get32(at[48..]), WalFormat.Get32(at[52..]),
+            WalFormat.Get16(at[4..]));
         // No writer produces values outside these limits, and arithmetic on such values would overflow.
         return header is { BodyBytes: <= BodyBytesMax, Segment: > 0 and < uint.MaxValue };
     }

@@ -20,14 +20,19 @@ internal sealed class GroupLogIndex(GroupId group)
     private int _head;
     private int _count;
     private ulong _first;
+    private Term _lastTerm;
+    /// <summary>The last index of an empty log whose entries were all lost, or else None.</summary>
+    private LogIndex _lostLast;
     private List<GroupLogIndex>? _fragments;
 
     public GroupId Group => group;
     public LogIndex CompactedIndex { get; private set; }
     public Term CompactedTerm { get; private set; }
     public bool IsEmpty => _count == 0;
-    public LogIndex FirstIndex => _count == 0 ? CompactedIndex.Next : new LogIndex(_first);
-    public LogIndex LastIndex => _count == 0 ? CompactedIndex : new LogIndex(_first + (ulong)_count - 1);
+    public LogIndex FirstIndex => _count == 0 ? LastIndex.Next : new LogIndex(_first);
+    public LogIndex LastIndex =>
+        _count == 0 ? LogIndex.Max(CompactedIndex, _lostLast) : new LogIndex(_first + (ulong)_count - 1);
+    public Term LastTerm => _count == 0 && _lostLast <= CompactedIndex ? CompactedTerm : _lastTerm;
     /// <summary>The segment of the first live entry. This group needs no older segment.</summary>
     public uint FirstSegment => _locations[_head].Segment;
     /// <summary>The size of the entries appended in the current period of <see cref="QuietGroups"/>.</summary>
@@ -72,7 +77,7 @@ internal sealed class GroupLogIndex(GroupId group)
     /// Adds an entry, which replaces all entries at and after its index. During recovery, the index may leave a gap.
     /// The missing entries were then in a recycled segment, and a later Compacted record covers them.
     /// </summary>
-    public void Append(LogIndex index, EntryLocation location)
+    public void Append(LogIndex index, Term term, EntryLocation location)
     {
         if (_count == 0 || index.Value < _first || index.Value > _first + (ulong)_count)
         {
@@ -84,6 +89,8 @@ internal sealed class GroupLogIndex(GroupId group)
         Invariant.That(_count == 0 || _locations[_head + _count - 1].Segment <= location.Segment);
         _locations[_head + _count] = location;
         _count++;
+        _lastTerm = term;
+        _lostLast = LogIndex.None;
         PeriodBytes += location.Bytes;
     }
 
@@ -104,8 +111,18 @@ internal sealed class GroupLogIndex(GroupId group)
     public void Reset(LogIndex index, Term term)
     {
         _head = _count = 0;
+        _lostLast = LogIndex.None;
         CompactedIndex = index;
         CompactedTerm = term;
+    }
+
+    /// <summary>Sets the entries aside, and leaves a gap from the compaction point up to the true end.</summary>
+    public void LoseEntriesThrough(LogEnd end)
+    {
+        KeepAsFragment();
+        _head = _count = 0;
+        _lostLast = end.Index;
+        _lastTerm = end.Term;
     }
 
     /// <summary>Adds the current entries to <see cref="Fragments"/>.</summary>

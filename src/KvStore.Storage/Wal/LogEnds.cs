@@ -8,7 +8,7 @@ namespace KvStore.Storage.Wal;
 /// not written since. Only the WAL writer uses this class.
 /// </summary>
 /// <param name="bytesMax">The limit on the size of one repetition. A log whose end does not fit is omitted.</param>
-internal sealed class LogEnds(SortedDictionary<GroupId, GroupLogIndex> groups, int bytesMax)
+internal sealed class LogEnds(SortedDictionary<GroupId, GroupLogIndex> groups, RecentChanges recent, int bytesMax)
 {
     private const int EntryBytesMax = 256 << 10;
     private const int PeriodBytesMin = 256 << 10;
@@ -51,6 +51,7 @@ internal sealed class LogEnds(SortedDictionary<GroupId, GroupLogIndex> groups, i
             if (log.IsEmpty)
             {
                 encoder.AddMark(WalRecordKind.Reset, log.Group, log.CompactedIndex, log.CompactedTerm);
+                recent.Note(log.Group);
             }
             else if (_lastEntries.GetValueOrDefault(log.Group) is { } last && EntryCodec.BytesOf(last) <= room)
             {
@@ -58,6 +59,7 @@ internal sealed class LogEnds(SortedDictionary<GroupId, GroupLogIndex> groups, i
                 encoder.BeginEntries(log.Group, last.Index);
                 encoder.AddEntry(log.Group, last);
                 encoder.EndEntries();
+                recent.Note(log.Group);
             }
         }
 

@@ -4,7 +4,8 @@ namespace KvStore.Storage.Wal;
 
 /// <summary>Encodes the records of a <see cref="WalBatch"/> in parts of a limited size.</summary>
 /// <param name="flushPart">Writes the part that is in the encoder, and begins the next one.</param>
-internal sealed class RecordEncoder(BatchEncoder encoder, WalBatchPlan plan, int partBytes, Action flushPart)
+internal sealed class RecordEncoder(BatchEncoder encoder, WalBatchPlan plan, RecentChanges recent, int partBytes,
+    Action flushPart)
 {
     public void AddEntries(WalRecord record)
     {
@@ -16,12 +17,13 @@ internal sealed class RecordEncoder(BatchEncoder encoder, WalBatchPlan plan, int
             encoder.BeginEntries(record.Group, entries[done].Index);
             do
             {
-                plan.AddEntry(record.Group, entries[done].Index, encoder.Position, EntryCodec.BytesOf(entries[done]));
+                plan.AddEntry(record.Group, entries[done], encoder.Position, EntryCodec.BytesOf(entries[done]));
                 encoder.AddEntry(record.Group, entries[done]);
                 done++;
             }
             while (done < entries.Count && encoder.Position + EntryCodec.BytesOf(entries[done]) <= bytesMax);
             encoder.EndEntries();
+            recent.Note(record.Group);
         }
     }
 
@@ -31,6 +33,7 @@ internal sealed class RecordEncoder(BatchEncoder encoder, WalBatchPlan plan, int
         if (record.Kind == WalRecordKind.Removed) encoder.AddRemoved(record.Group, voteGeneration);
         else encoder.AddMark(record.Kind, record.Group, record.Index, record.Term);
         plan.AddMark(record);
+        recent.Note(record.Group);
     }
 
     private void FlushIfFull(int bytes)

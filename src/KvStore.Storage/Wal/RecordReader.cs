@@ -11,6 +11,7 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
     private readonly ReadOnlySpan<byte> _batch = batch;
     private readonly int _end = WalFormat.BatchHeaderBytes + (int)header.BodyBytes;
     private int _next = WalFormat.BatchHeaderBytes;
+    private ReadOnlySpan<byte> _seal;
 
     public WalRecordKind Kind { get; private set; }
     public GroupId Group { get; private set; }
@@ -43,6 +44,18 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
         return true;
     }
 
+    /// <summary>Returns the content of a Seal record, or null if it has none, as in version 1.</summary>
+    public readonly (ulong Since, List<LogEnd> Listed)? ReadSeal()
+    {
+        if (_seal.IsEmpty) return null;
+
+        List<LogEnd> listed = [];
+        for (ReadOnlySpan<byte> at = _seal[WalFormat.SealPrefixBytes..]; !at.IsEmpty; at = at[WalFormat.LogEndBytes..])
+            listed.Add(new LogEnd(new GroupId(WalFormat.Get64(at)), new LogIndex(WalFormat.Get64(at[8..])),
+                new Term(WalFormat.Get64(at[16..]))));
+        return (WalFormat.Get64(_seal), listed);
+    }
+
     private void ReadBody(ReadOnlySpan<byte> body)
     {
         switch (Kind)
@@ -59,7 +72,9 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
             case WalRecordKind.Removed when body.Length == WalFormat.RemovedBytes:
                 VoteGeneration = WalFormat.Get64(body);
                 break;
-            case WalRecordKind.Seal:
+            case WalRecordKind.Seal
+                when body.IsEmpty || body.Length % WalFormat.LogEndBytes == WalFormat.SealPrefixBytes:
+                _seal = body;
                 break;
             default:
                 throw new InvalidDataException($"a record of kind {(int)Kind} with {body.Length} bytes is invalid");

@@ -130,9 +130,10 @@ internal sealed class SegmentScan
             throw new WalCorruptionException(
                 $"'{Path}' belongs to the WAL {owner:x16}, not to {walId:x16}: the files of two nodes were mixed. To "
                 + $"repair the node, start it with an empty data directory and run {WalFormat.RepairCommand}", Path, 0);
-        if (version != WalFormat.Version)
+        if (version is 0 or > WalFormat.Version)
             throw new WalCorruptionException(
-                $"'{Path}' has WAL format version {version}; this release reads version {WalFormat.Version}", Path, 0);
+                $"'{Path}' has WAL format version {version}; this release reads versions up to {WalFormat.Version}",
+                Path, 0);
     }
 
     private void ReadBatches(ReadOnlySpan<byte> content, uint seed)

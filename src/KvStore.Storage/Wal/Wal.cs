@@ -37,6 +37,7 @@ public sealed class Wal : IDisposable
     private readonly WalWitness _witness;
     private readonly LogFloor _floor;
     private readonly LogEnds _ends;
+    private readonly RecentChanges _recent;
     private readonly RecordEncoder _records;
     private readonly WalBatchPlan _plan = new();
     private readonly List<GroupId> _removed = [];
@@ -66,8 +67,9 @@ public sealed class Wal : IDisposable
         _seed = WalFormat.SeedOf(walId);
         int partBytes = Math.Min(PartBytesMax, options.SegmentBytes / 2);
         _encoder = new BatchEncoder(walId);
-        _records = new RecordEncoder(_encoder, _plan, partBytes, FlushPart);
-        _ends = new LogEnds(_groups, partBytes / 2);
+        _recent = new RecentChanges(_groups);
+        _records = new RecordEncoder(_encoder, _plan, _recent, partBytes, FlushPart);
+        _ends = new LogEnds(_groups, _recent, partBytes / 2);
         _floor = new LogFloor(_groups, segments, options.SegmentBytes);
         _freeSpace = new FreeSpaceMonitor(segments, options, logger);
         _locator = new EntryLocator(_groups, segments, _gate);
@@ -245,11 +247,12 @@ public sealed class Wal : IDisposable
         ThrowIfFailed();
         if (_groups.Count == 0 || !HasRoom) return;
         _ends.Load(LogOf);
-        _encoder.Begin();
+        BeginBatch();
         _ends.AddTo(_encoder);
         if (_encoder.IsEmpty) return;
 
         WriteEncoded();
+        _recent.Commit(_sequence);
         _isSealed = true;
     }
 
@@ -263,8 +266,7 @@ public sealed class Wal : IDisposable
         if (_isSealed) return;
         try
         {
-            _encoder.Begin();
-            _encoder.AddSeal();
+            BeginBatch();
             WriteEncoded();
             _isSealed = true;
             _sealDue = null;
@@ -360,6 +362,7 @@ public sealed class Wal : IDisposable
     /// <summary>Prepares to append after the batches of the given segment, or else in a new segment.</summary>
     private void Continue(SegmentScan? newest)
     {
+        _recent.Since = newest?.LastSequence ?? _sequence;
         if (newest is null)
         {
             StartSegment(0);
@@ -384,8 +387,7 @@ public sealed class Wal : IDisposable
         _plan.Check(batch, _groups);
         _votes.Write(batch.HardStates, _witness.Batch, _plan);
         if (batch.Records.Count == 0) return;
-        _encoder.Begin();
-        _plan.Begin();
+        BeginBatch();
         if (_ends.IsDue) _ends.AddTo(_encoder);
         foreach (WalRecord record in batch.Records)
         {
@@ -408,7 +410,14 @@ public sealed class Wal : IDisposable
         {
             if (_plan.ApplyTo(_groups, _segments.Current.Segment, start)) _floor.Update();
         }
+        _recent.Commit(_sequence);
+        BeginBatch();
+    }
+
+    private void BeginBatch()
+    {
         _encoder.Begin();
+        _recent.AddTo(_encoder);
         _plan.Begin();
     }
 

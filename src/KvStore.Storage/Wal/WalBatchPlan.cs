@@ -39,8 +39,8 @@ internal sealed class WalBatchPlan
 
     public void Begin() => _steps.Clear();
 
-    public void AddEntry(GroupId group, LogIndex index, int offset, int bytes) =>
-        _steps.Add(new Step(WalRecordKind.Entries, group, index, default, offset, bytes));
+    public void AddEntry(GroupId group, Entry entry, int offset, int bytes) =>
+        _steps.Add(new Step(WalRecordKind.Entries, group, entry.Index, entry.Term, offset, bytes));
 
     public void AddMark(WalRecord record) =>
         _steps.Add(new Step(record.Kind, record.Group, record.Index, record.Term, 0, 0));
@@ -73,7 +73,8 @@ internal sealed class WalBatchPlan
     private static void Apply(Step step, GroupLogIndex log, uint segment, long start)
     {
         if (step.Kind == WalRecordKind.Entries)
-            log.Append(step.Index, new EntryLocation(segment, checked((uint)(start + step.Offset)), step.Bytes));
+            log.Append(step.Index, step.Term,
+                new EntryLocation(segment, checked((uint)(start + step.Offset)), step.Bytes));
         else if (step.Kind == WalRecordKind.Reset) log.Reset(step.Index, step.Term);
         else log.Compact(step.Index, step.Term);
     }

@@ -22,8 +22,16 @@ internal static class WalFormat
     /// <summary>The size of the index and the term, which follow the header of a Compacted or Reset record.</summary>
     public const int MarkBytes = 16;
     public const int RemovedBytes = 8;
+    /// <summary>The size of the batch number that begins a Seal record, and of each log end that follows it.</summary>
+    public const int SealPrefixBytes = 8, LogEndBytes = 24;
     public const uint BatchMagic = 0x4257564B; // "KVWB"
-    public const ushort Version = 1;
+    /// <summary>The version of a batch that begins with a Seal record which lists log ends.</summary>
+    public const ushort Version = 2;
+    /// <summary>
+    /// The version of a segment's first batch, which has no such record. Earlier releases check only this version, and
+    /// skip the content of Seal records, so they can still read the WAL.
+    /// </summary>
+    public const ushort HeadVersion = 1;
     public const string SegmentSuffix = ".wal";
     public const string VotesName = "votes";
     public const string RepairCommand = "kvctl node replace";

@@ -27,6 +27,9 @@ public sealed record WalGroupRecovery(
     /// <summary>The first entry that can be read. Only a salvaged log can have a gap before it.</summary>
     public LogIndex First { get; init; } = CompactedIndex.Next;
 
+    /// <summary>The term at <see cref="Last"/>, which is known even if the gap includes that entry.</summary>
+    public Term LastTerm { get; init; }
+
     public bool HasGap => First > CompactedIndex.Next;
 
     /// <summary>Whether the newest entries or the vote may have been lost, so that the replica must not run.</summary>
@@ -34,10 +37,11 @@ public sealed record WalGroupRecovery(
 
     public bool IsUsed => HardState != default || Last > LogIndex.None;
 
-    /// <summary>Returns the term of an entry, or None if the log does not contain the entry.</summary>
+    /// <summary>Returns the term of an entry, or None if it is unknown.</summary>
     public Term TermAt(LogIndex index)
     {
         if (index == CompactedIndex) return CompactedTerm;
+        if (index == Last && index < First) return LastTerm;
         return index < First || index > Last ? Term.None : Terms.Last(run => run.First <= index).Term;
     }
 

@@ -5,8 +5,7 @@ namespace KvStore.Storage.Wal;
 /// <summary>Rebuilds the index of every group from the live segments, batch by batch.</summary>
 internal sealed class WalReplay(string directory)
 {
-    /// <summary>The groups whose logs a record after the last hole has confirmed. Null if there is no hole.</summary>
-    private HashSet<GroupId>? _confirmed;
+    private readonly UnconfirmedLogs _unconfirmed = new();
 
     public SortedDictionary<GroupId, GroupLogIndex> Groups { get; } = [];
     /// <summary>
@@ -23,15 +22,26 @@ internal sealed class WalReplay(string directory)
     }
 
     /// <summary>Records that batches are missing before the next one.</summary>
-    public void SkipHole() => _confirmed = [];
+    /// <param name="after">The last batch that was applied, or 0.</param>
+    public void SkipHole(ulong after) => _unconfirmed.AddHole(after);
 
-    /// <summary>Marks the logs whose newest entries the last hole may have held.</summary>
-    /// <param name="voters">The groups that have a term. A group stores no entry before that.</param>
-    public void MarkUnconfirmed(IEnumerable<GroupId> voters)
+    /// <summary>
+    /// Marks the logs whose newest entries a hole may have held. Such a log gets a gap up to its end if a Seal record
+    /// states that end, and has an unknown end otherwise.
+    /// </summary>
+    public void MarkUnconfirmed(VoteFile votes)
     {
-        if (_confirmed is null) return;
-        foreach (GroupId group in voters.Union(Groups.Keys).Except(_confirmed).ToList())
-            LogOf(group).IsEndUnknown = LogOf(group).CompactedIndex != GroupLogIndex.Lost;
+        // A group stores no entry before it has a term.
+        IEnumerable<GroupId> voters = votes.States.Select(slot => slot.Group);
+        foreach (GroupId group in voters.Union(Groups.Keys).Where(_unconfirmed.Contains).ToList())
+        {
+            // A higher compaction point belongs to an earlier replica, and a lower term to lost votes.
+            GroupLogIndex log = LogOf(group);
+            if (_unconfirmed.FindEnd(group) is { } end && log.CompactedIndex <= end.Index
+                && end.Term <= votes.StateOf(group).Term)
+                log.LoseEntriesThrough(end);
+            else log.IsEndUnknown = log.CompactedIndex != GroupLogIndex.Lost;
+        }
     }
 
     /// <summary>
@@ -57,8 +67,12 @@ internal sealed class WalReplay(string directory)
         {
             Term term = votes.StateOf(group).Term;
             if (outline.LastTerm <= term) continue;
-            if (term != Term.None || _confirmed?.Contains(group) != false) return group;
+            if (term != Term.None || !_unconfirmed.Contains(group)) return group;
         }
+
+        // The only entry of the higher term may be in a hole.
+        foreach (GroupId group in votes.States.Select(slot => slot.Group).Where(_unconfirmed.Contains))
+            if (_unconfirmed.FindEnd(group)?.Term > votes.StateOf(group).Term) return group;
         return null;
     }
 
@@ -73,6 +87,7 @@ internal sealed class WalReplay(string directory)
             log.IsEmpty ? [] : Outlines[log.Group].ConfigurationChangesFrom(log.FirstIndex), logOf(log.Group))
         {
             First = log.FirstIndex,
+            LastTerm = log.LastTerm,
             IsEndUnknown = log.IsEndUnknown || log.CompactedIndex == GroupLogIndex.Lost
                 || votes.StateOf(log.Group).Term == VoteFile.LostTerm,
         })];
@@ -120,14 +135,28 @@ internal sealed class WalReplay(string directory)
                 break;
             case WalRecordKind.Reset:
                 LogOf(record.Group).Reset(record.Index, record.Term);
-                _confirmed?.Add(record.Group);
+                _unconfirmed.Confirm(record.Group);
                 break;
             case WalRecordKind.Removed:
                 Groups.Remove(record.Group);
                 Outlines.Remove(record.Group);
                 RemovedUpToGeneration[record.Group] = record.VoteGeneration;
-                _confirmed?.Add(record.Group);
+                _unconfirmed.Confirm(record.Group);
                 break;
+            case WalRecordKind.Seal when _unconfirmed.HasHoles && record.ReadSeal() is { } seal:
+                ApplySeal(seal.Since, seal.Listed);
+                break;
+        }
+    }
+
+    /// <summary>A replayed log that ends with the stated entry is the true one, by the Log Matching Property.</summary>
+    private void ApplySeal(ulong since, List<LogEnd> listed)
+    {
+        _unconfirmed.AddSeal(since, listed);
+        foreach (LogEnd end in listed.Where(end => end.IsKnown))
+        {
+            if (!Groups.TryGetValue(end.Group, out GroupLogIndex? log)) continue;
+            if (log.LastIndex == end.Index && log.LastTerm == end.Term) _unconfirmed.Confirm(end.Group);
         }
     }
 
@@ -143,11 +172,11 @@ internal sealed class WalReplay(string directory)
         {
             int bytes = EntryCodec.Measure(content[at..]);
             if (bytes == 0) throw new InvalidDataException("an entry exceeds its batch");
-            if (_confirmed?.Add(record.Group) == true)
-                JoinAcrossHole(log, outline, record.Index, EntryCodec.TermOf(content[at..]));
-            log.Append(record.Index + (ulong)i,
+            Term term = EntryCodec.TermOf(content[at..]);
+            if (i == 0 && _unconfirmed.Confirm(record.Group)) JoinAcrossHole(log, outline, record.Index, term);
+            log.Append(record.Index + (ulong)i, term,
                 new EntryLocation((uint)batch.Header.Segment, (uint)(batch.Offset + at), bytes));
-            outline.Append(record.Index + (ulong)i, EntryCodec.TermOf(content[at..]), EntryCodec.KindOf(content[at..]));
+            outline.Append(record.Index + (ulong)i, term, EntryCodec.KindOf(content[at..]));
             at += bytes;
         }
     }

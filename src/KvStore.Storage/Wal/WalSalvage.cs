@@ -48,15 +48,15 @@ internal sealed class WalSalvage(IFileSystem fileSystem, WalOptions options, ulo
         ulong synced = NewestSynced(scans);
         if (synced > LastSequence)
         {
+            Replay.SkipHole(LastSequence);
             LastSequence = synced;
-            Replay.SkipHole();
         }
 
         // A Removed record must be durable before its vote slot is cleared.
         if (_newest is not null) _files[_newest.Number].Rewrite(_newest.Batches[^1]);
         if (_areVotesLost) ReplaceVotes();
         else Replay.ForgetRemoved(Votes);
-        Replay.MarkUnconfirmed(Votes.States.Select(slot => slot.Group));
+        Replay.MarkUnconfirmed(Votes);
     }
 
     /// <summary>Makes the result durable, and releases the files that hold nothing of use.</summary>
@@ -117,7 +117,7 @@ internal sealed class WalSalvage(IFileSystem fileSystem, WalOptions options, ulo
         {
             bool isInOrder = LastSequence == 0
                 ? scan.Segment == Floor && batch.Offset == 0 : batch.Header.Sequence == LastSequence + 1;
-            if (!isInOrder) Replay.SkipHole();
+            if (!isInOrder) Replay.SkipHole(LastSequence);
             Replay.Apply(batch, buffer.Content, scan.Path);
             LastSequence = batch.Header.Sequence;
         }

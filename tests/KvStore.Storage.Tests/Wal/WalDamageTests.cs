@@ -196,11 +196,13 @@ public sealed class WalCorruptionTests
         MemoryFileSystem fileSystem = new();
         using Storage.Wal.Wal wal = Open(fileSystem, Small);
         wal.Write(Batch(Append(1, 1, 1)).Vote(1, 1));
-        fileSystem.FlipBit(Segment1, (Block + 64 + 32 + 20 + 5) * 8);
+        // The entry follows the batch's header, an empty Seal record and the start of its own record.
+        const int EntryOffset = Block + 64 + 24 + 32;
+        fileSystem.FlipBit(Segment1, (EntryOffset + 20 + 5) * 8);
         WalCorruptionException refused =
             Assert.Throws<WalCorruptionException>(
                 () => wal.LogOf(new GroupId(1)).Read(new LogIndex(1), new LogIndex(2), 1000));
-        Assert.Equal(Block + 64 + 32, refused.Offset);
+        Assert.Equal(EntryOffset, refused.Offset);
     }
 
     [Fact]

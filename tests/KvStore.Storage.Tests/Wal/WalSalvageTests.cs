@@ -77,7 +77,7 @@ public sealed class WalSalvageTests
     }
 
     [Theory, InlineData(3), InlineData(100)]
-    public void After_a_crash_the_next_batch_tells_where_every_log_ends(int groups)
+    public void After_a_crash_the_next_batch_states_where_every_log_ends(int groups)
     {
         WalOptions options = Options(segmentBytes: 1 << 20, targetBytes: 4 << 20);
         Random random = new(groups);
@@ -138,6 +138,25 @@ public sealed class WalSalvageTests
         using var salvaged = Start(_disk, options);
         WalGroupRecovery log = salvaged.TakeRecovered()[0];
         Assert.True(log.IsEndUnknown || log.Last == new LogIndex(1));
+    }
+
+    [Fact]
+    public void A_lost_entry_with_a_newer_term_proves_that_all_votes_are_outdated()
+    {
+        const string Votes = $"{WalDirectory}/votes";
+        byte[] outdated;
+        using (var wal = Open(_disk))
+        {
+            wal.Write(Batch(Append(1, 1, 1), Append(2, 1, 1)).Vote(1, 1).Vote(2, 1));
+            outdated = _disk.ReadAll(Votes);
+            wal.Write(Batch(Append(1, 2, 2, term: 2)).Vote(1, 2));
+            wal.Seal();
+        }
+        _disk.Overwrite(Votes, outdated);
+        _disk.Flip(First, 2 * Block);
+
+        using var salvaged = Start(_disk, Options());
+        Assert.Equal([true, true], salvaged.TakeRecovered().Select(log => log.IsEndUnknown));
     }
 
     [Fact]
