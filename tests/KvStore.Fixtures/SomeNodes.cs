@@ -67,6 +67,9 @@ public sealed class SomeNodes : IAsyncDisposable
         foreach (var (i, server) in servers.Index()) _servers.Add((ulong)i + 1, server);
     }
 
+    /// <summary>Starts a stopped node again, without waiting until it is ready.</summary>
+    public async Task RelaunchAsync(ulong id) => _servers.Add(id, await SingleNode.LaunchAsync(_homes[id - 1].Options));
+
     public async ValueTask DisposeAsync()
     {
         foreach (var server in _servers.Values) await server.DisposeAsync();

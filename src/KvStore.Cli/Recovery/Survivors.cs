@@ -54,8 +54,15 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
         // Reject a node that was declared lost but still responds, unless it has no replicas. A node without replicas
         // may have been wiped and be waiting for its replacement.
         if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
+        {
+            var stopped = status.Replicas.FirstOrDefault(replica => replica.StoppedReason != "");
+            var remedy = stopped is null ? "remove it from --lost"
+                : $"its replica of group {stopped.Group} has stopped, so stop the node for good if that group has no "
+                    + "quorum, or else remove it from --lost";
             throw new CommandException(ExitCode.Error,
-                $"node {node.Id} is alive at {node.ClientAddress}; remove it from --lost. Nothing has changed");
+                $"node {node.Id} is alive at {node.ClientAddress}; {remedy}. Nothing has changed");
+        }
+
         if (!lost.Contains(node.Id) && status is null)
             throw new CommandException(ExitCode.Unavailable,
                 $"node {node.Id} does not respond at {node.ClientAddress}; start it, or add it to --lost. Nothing "

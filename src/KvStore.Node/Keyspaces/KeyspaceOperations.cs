@@ -34,8 +34,7 @@ public sealed class KeyspaceOperations
 
     internal ConfirmedMap.Reader Maps { get; }
 
-    private ClusterMap Map => _replicas.View.Map
-        ?? throw new NodeException(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
+    private ClusterMap Map => _replicas.View.Map ?? throw new NodeException(_replicas.View.NoMapError());
 
     /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
     /// <param name="wanted">The keyspace without an id. It needs a request id, because it may be sent twice.</param>

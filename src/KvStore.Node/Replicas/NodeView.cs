@@ -22,6 +22,16 @@ internal sealed class NodeView
     public IEnumerable<GroupReplica> Replicas =>
         field ??= [.. _replicas.Values.Select(pair => pair.Replica).OrderBy(replica => replica.Group)];
 
+    /// <summary>Explains why <see cref="Map"/> is null.</summary>
+    public NodeError NoMapError() => new(NodeErrorCode.Unavailable,
+        Find(GroupId.Meta)?.StoppedReason is { } reason
+            ? $"this node has no cluster map, because its replica of the meta group has stopped: {reason}. If no node "
+                + "has a running replica of that group, restore a backup into a new cluster"
+            : "the cluster is still bootstrapping; retry shortly")
+    {
+        RetryAfter = TimeSpan.FromMilliseconds(100),
+    };
+
     public GroupReplica? Find(GroupId group) => _replicas.TryGetValue(group, out var found) ? found.Replica : null;
 
     /// <summary>Returns null if the node has no replica of the group, or if the replica's store is corrupt.</summary>

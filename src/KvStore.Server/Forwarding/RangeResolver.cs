@@ -13,12 +13,7 @@ namespace KvStore.Server.Forwarding;
 /// <summary>Finds the range of a request. A stale route is rejected with the current range descriptor.</summary>
 internal sealed class RangeResolver(KvNode node)
 {
-    public ClusterMap Map =>
-        node.Map ?? throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly")
-            {
-                RetryAfter = TimeSpan.FromMilliseconds(100),
-            });
+    public ClusterMap Map => node.Map ?? throw new NodeException(node.View.NoMapError());
 
     /// <exception cref="NodeException">
     /// The keyspace is unknown, the route is stale, or the key is outside the route's range.

@@ -61,8 +61,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     /// <param name="authority">The address that the client connected to, or null if there is no client.</param>
     public V1.ClusterMap DescribeMap(string? authority)
     {
-        if (node.Map is not { } map)
-            throw new NodeException(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
+        if (node.Map is not { } map) throw new NodeException(node.View.NoMapError());
         var answer = new V1.ClusterMap
         {
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,

@@ -55,8 +55,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
 
     public Task<ListHeldRangesResponse> ListHeldRanges(ListHeldRangesRequest request, RequestContext context)
     {
-        var map = node.Map ?? throw new NodeException(NodeErrorCode.Unavailable,
-            "this node has no cluster map yet; retry shortly");
+        var map = node.Map ?? throw new NodeException(node.View.NoMapError());
         var held = node.Status().Replicas.SelectMany(replica => replica.Owned?.All ?? [])
             .Where(range => !range.Descriptor.Keyspace.IsIndex);
         return Task.FromResult(
