@@ -8,9 +8,9 @@ internal static class ReadFailures
 {
     private const string UnreadableKeyStart = "the key ", UnreadableKeyEnd = " cannot be read: ";
 
-    /// <summary>Whether the error, which may come from another node, names a key with a corrupt record.</summary>
+    /// <summary>Whether the error, which another node or group may have relayed, names a corrupt key.</summary>
     public static bool NamesUnreadableKey(NodeError error) =>
-        error.Message.StartsWith(UnreadableKeyStart, StringComparison.Ordinal)
+        error.Message.Contains(UnreadableKeyStart, StringComparison.Ordinal)
         && error.Message.Contains(UnreadableKeyEnd, StringComparison.Ordinal);
 
     /// <summary>

@@ -26,7 +26,11 @@ internal static class SoleCopyProbe
 
         var indexes = machine.Indexes.Of(owned.Descriptor.Keyspace);
         if (commands.HasOnlyBlindWrites && indexes.Length == 0) return null;
-        return await CheckAsync(replica, owned, ValueRead.Of(commands, indexes));
+
+        var reads = ValueRead.Of(commands, indexes);
+        foreach (var range in ValueRead.RangesOf(commands, owned, machine.Owned))
+            if (await CheckAsync(replica, range, reads) is { } refusal) return refusal;
+        return null;
     }
 
     public static async ValueTask<NodeError?> CheckAsync(GroupReplica replica, PreparePart part)
@@ -104,6 +108,6 @@ internal static class SoleCopyProbe
         var order = read.Get is { Descending: true } ? ScanOrder.Descending : ScanOrder.Ascending;
         using var snapshot = owned.Store.Snapshot();
         foreach (var found in snapshot.Scan(keys.Start, keys.End, order, ScanContent.KeysOnly).Take(limit))
-            await owned.Store.GetAsync(found.Key, read.At);
+            if (read.Includes(found.Key.Span)) await owned.Store.GetAsync(found.Key, read.At);
     }
 }

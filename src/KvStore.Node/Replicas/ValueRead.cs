@@ -4,6 +4,7 @@ using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 using CompareTarget = KvStore.StateMachine.Protos.Commands.Compare.TargetOneofCase;
 using SortTarget = KvStore.StateMachine.Protos.Commands.SortTarget;
@@ -17,6 +18,20 @@ internal readonly record struct ValueRead(AccessedKeys Keys, TransactionGet? Get
 {
     /// <summary>The revision of the values, or null for the newest ones.</summary>
     public Revision? At => Get is { Revision: > 0 } ? new Revision(Get.Revision) : null;
+
+    /// <summary>The index whose entries apply derives from the values, or null if the command needs them.</summary>
+    public IndexSchema? Index { get; init; }
+
+    /// <summary>The value that a write stores. It is empty for a deletion, and null if only apply knows it.</summary>
+    public ByteString? NewValue { get; init; }
+
+    /// <summary>Whether apply reads one of the <see cref="Keys"/>. A per-tenant index covers only some.</summary>
+    public bool Includes(ReadOnlySpan<byte> key) => Index?.Covers(key) != false;
+
+    /// <summary>Returns the ranges of a group in which commands that are routed to one of them may read.</summary>
+    public static IEnumerable<OwnedRange> RangesOf(in ValidatedCommands commands, OwnedRange routed, OwnedRanges all) =>
+        !commands.AcrossRanges ? [routed]
+        : all.All.Where(each => each.Descriptor.Keyspace == routed.Descriptor.Keyspace);
 
     /// <summary>Lists the reads of commands in a keyspace with these indexes.</summary>
     public static List<ValueRead> Of(in ValidatedCommands commands, IndexSchema[] indexes)
@@ -32,13 +47,13 @@ internal readonly record struct ValueRead(AccessedKeys Keys, TransactionGet? Get
                     Collect(transaction, indexes, reads);
                     break;
                 case CommandKind.Load:
-                    foreach (var put in command.Puts) CollectIndexed(CommandView.ReadPut(put).Key, indexes, reads);
+                    foreach (var put in command.Puts) CollectIndexed(CommandView.ReadPut(put), indexes, reads);
                     break;
                 case CommandKind.Put or CommandKind.Delete:
-                    CollectIndexed(command.Key, indexes, reads);
+                    CollectIndexed(command, indexes, reads);
                     break;
                 default:
-                    reads.Add(OfWritten(command.Key));
+                    reads.Add(OfWrite(command));
                     break;
             }
         }
@@ -55,8 +70,15 @@ internal readonly record struct ValueRead(AccessedKeys Keys, TransactionGet? Get
         return reads;
     }
 
-    private static ValueRead OfWritten(ReadOnlySpan<byte> key) =>
-        new(new AccessedKeys(ByteString.CopyFrom(key), null, Writes: true));
+    private static ValueRead OfWrite(in CommandView command) =>
+        new(new AccessedKeys(ByteString.CopyFrom(command.Key), null, Writes: true))
+        {
+            NewValue = ByteString.CopyFrom(command.Value),
+        };
+
+    /// <summary>Neither a kept value nor a number adds an entry, so both count as the empty value.</summary>
+    private static ByteString? NewValueOf(TransactionOperation operation) =>
+        operation.Put is { } put ? (put.Update is null ? put.Value : null) : ByteString.Empty;
 
     /// <summary>Adds the reads of all branches of a transaction.</summary>
     private static void Collect(Transaction transaction, IndexSchema[] indexes, List<ValueRead> reads)
@@ -71,9 +93,11 @@ internal readonly record struct ValueRead(AccessedKeys Keys, TransactionGet? Get
             if (AccessedKeys.Of(operation) is not { } keys) continue;
 
             // A step of an index build gets only keys, but apply derives the entries from their values.
-            if (ReturnsOrUsesValues(operation) || transaction.IndexRepair is not null)
-                reads.Add(new ValueRead(keys, operation.Get));
-            else if (keys.Writes) CollectIndexed(keys, indexes, reads);
+            var read = new ValueRead(keys, operation.Get) { NewValue = NewValueOf(operation) };
+            if (ReturnsOrUsesValues(operation)) reads.Add(read);
+            else if (transaction.IndexRepair is { IndexId: var built })
+                reads.Add(read with { Index = Array.Find(indexes, index => index.Id.Value == built) });
+            else if (keys.Writes) CollectIndexed(read, indexes, reads);
         }
     }
 
@@ -83,30 +107,31 @@ internal readonly record struct ValueRead(AccessedKeys Keys, TransactionGet? Get
             or { Put.Update: not null } or { Delete.ReturnPrevious: true };
 
     /// <summary>A write of an indexed record reads the old value to find its index entries.</summary>
-    private static void CollectIndexed(AccessedKeys written, IndexSchema[] indexes, List<ValueRead> reads)
+    private static void CollectIndexed(ValueRead write, IndexSchema[] indexes, List<ValueRead> reads)
     {
-        if (written.End is null)
+        if (write.Keys.End is null)
         {
-            CollectIndexed(written.Key.Span, indexes, reads);
+            if (FindCovering(indexes, write.Keys.Key.Span) is { } covering) reads.Add(write with { Index = covering });
             return;
         }
 
-        foreach (var index in indexes.Where(index => index.Records.Overlaps(written.Bounds)))
+        foreach (var index in indexes.Where(index => index.Records.Overlaps(write.Keys.Bounds)))
         {
-            var records = written.Bounds.Within(index.Records);
+            var records = write.Keys.Bounds.Within(index.Records);
             var (start, end) = (ByteString.CopyFrom(records.Start.Span), ByteString.CopyFrom(records.End.Span));
-            reads.Add(new ValueRead(new AccessedKeys(start, end, Writes: true)));
+            reads.Add(write with { Keys = new AccessedKeys(start, end, Writes: true), Index = index });
         }
     }
 
-    private static void CollectIndexed(ReadOnlySpan<byte> written, IndexSchema[] indexes, List<ValueRead> reads)
+    private static void CollectIndexed(in CommandView write, IndexSchema[] indexes, List<ValueRead> reads)
+    {
+        if (FindCovering(indexes, write.Key) is { } covering) reads.Add(OfWrite(write) with { Index = covering });
+    }
+
+    private static IndexSchema? FindCovering(IndexSchema[] indexes, ReadOnlySpan<byte> key)
     {
         foreach (var index in indexes)
-        {
-            if (!index.Covers(written)) continue;
-
-            reads.Add(OfWritten(written));
-            return;
-        }
+            if (index.Covers(key)) return index;
+        return null;
     }
 }

@@ -36,6 +36,7 @@ internal sealed class IndexStepServer(ReadPath reads, WritePath writes, TimeSpan
             AcrossRanges = true, Success = { gets.Select(get => new TransactionOperation { Get = get }) },
             IndexRepair = new IndexRepair { IndexId = step.IndexId, Suspects = { step.Suspects } },
         };
+        await ValueProbe.ReportCorruptionAsync(reads, route, transaction);
         var reply = gets.Count == 0 ? new IndexStepReply()
             : ReplyOf(await InternalWrite.RunAsync(writes, route, transaction, time.Now + timeLimit), next);
         return new CommandResult(CommandStatus.Ok, default) { Response = reply.ToByteArray() };

@@ -38,8 +38,9 @@ internal sealed class ExpiredRecords(RangeTable ranges, LeaseTable leases, Expir
     /// <param name="keysMax">The maximum number of keys that the transaction deletes for each of the causes.</param>
     /// <param name="now">The current group time.</param>
     /// <param name="clusterVersion">The leader's cluster version. The last entry may precede an upgrade.</param>
+    /// <param name="skipped">The keys to leave out.</param>
     public (RangeRoute Route, Transaction Deletion)? FindDeletion(IndexedInterval interval, int keysMax, ulong now,
-        uint clusterVersion)
+        uint clusterVersion, IReadOnlySet<ByteString>? skipped = null)
     {
         if (ranges.All.FirstOrDefault(each => each.Descriptor.Id == interval.Range) is not { IsClosed: false } range)
             return null;
@@ -55,9 +56,12 @@ internal sealed class ExpiredRecords(RangeTable ranges, LeaseTable leases, Expir
         var deletion = new Transaction { AcrossRanges = true, Success = { deletes } };
         return deletion.Success.Count > 0 ? (new RangeRoute(interval.Range, range.Descriptor.Epoch), deletion) : null;
 
-        bool IsReady(ReadOnlyMemory<byte> key) =>
-            !(parts.FindHolder(keyspace, key.Span)?.PreparedAt + LockedMicrosecondsMax < now);
+        bool IsReady(ReadOnlyMemory<byte> key) => skipped?.Contains(UnsafeByteOperations.UnsafeWrap(key)) != true
+            && !(parts.FindHolder(keyspace, key.Span)?.PreparedAt + LockedMicrosecondsMax < now);
     }
+
+    /// <summary>Returns the key that one operation of a deletion concerns.</summary>
+    public static ByteString KeyOf(TransactionOperation operation) => operation.Transaction.Compares[0].Key;
 
     /// <summary>Divides a range wherever the prefix of an index starts or ends.</summary>
     private IEnumerable<IndexedInterval> IntervalsOf(HostedRange range)

@@ -21,7 +21,7 @@ internal sealed class RottingCluster : IDisposable
     /// <param name="wrap">Changes the behaviour of a node's stores.</param>
     /// <param name="probesValues">Whether a sole voter reads the values that a write needs, as servers do.</param>
     public RottingCluster(ulong seed, uint version = ClusterVersions.Newest, int nodes = 3,
-        Func<VirtualNode, IRecordStore, IRecordStore>? wrap = null, bool probesValues = false)
+        Func<VirtualNode, IRecordStore, IRecordStore>? wrap = null, bool probesValues = false, int dataGroups = 2)
     {
         World = new VirtualCluster(seed, nodes)
         {
@@ -32,6 +32,7 @@ internal sealed class RottingCluster : IDisposable
                 FirstClusterVersionMax = version,
                 ReplicasPerGroup = nodes,
                 ProbesValues = probesValues,
+                DataGroups = dataGroups,
             },
         };
         foreach (var node in World.Nodes)
@@ -66,9 +67,12 @@ internal sealed class RottingCluster : IDisposable
         each.Node == node && each.Directory.Contains($"groups/{group ?? Group}/", StringComparison.Ordinal)).Store;
 
     /// <summary>Flips a random bit in the node's newest record of the key, without the node's knowledge.</summary>
-    public void Corrupt(VirtualNode node, string key)
+    public void Corrupt(VirtualNode node, string key) =>
+        Corrupt(node, World.RangeOf(key).Group, Encoding.UTF8.GetBytes(key));
+
+    public void Corrupt(VirtualNode node, GroupId group, byte[] bytes)
     {
-        var (store, bytes) = (StoreOf(node, World.RangeOf(key).Group), Encoding.UTF8.GetBytes(key));
+        var store = StoreOf(node, group);
         var newest = store.Records.Where(each => StoredRecord.ViewHead(each.Record).Key.SequenceEqual(bytes))
             .MaxBy(each => (each.Id.Incarnation.Value, each.Id.Revision.Value));
         store.Corrupt(newest.Id, World.Random.Next(1 << 20));
