@@ -2,6 +2,7 @@ using System.CommandLine;
 using KvStore.Cli.Output;
 using KvStore.Cli.Recovery;
 using KvStore.Client;
+using KvStore.Client.Repair;
 
 namespace KvStore.Cli.Commands;
 
@@ -49,7 +50,12 @@ internal static class AcceptLossCommand
 
         context.Print(CommandOutput.One(("deleted_keys", deleted)));
         foreach (var failure in survey.Failures) context.Console.Error.WriteLine($"kvctl: {failure}");
-        return survey.Failures.Count > 0 ? ExitCode.Unavailable : ExitCode.Ok;
+        if (survey.Failures.Count > 0) return ExitCode.Unavailable;
+
+        // A unique index refuses new values until it is rebuilt, so the lost keys could not be written yet.
+        List<KvLostKey> accepted = [.. survey.Keys.Where(lost => lost.IsCurrent)];
+        await IndexRebuilds.AwaitAsync(client, accepted, context.Console.Error, cancellationToken);
+        return ExitCode.Ok;
     }
 
     private static async Task ConfirmAsync(LostKeySurvey survey, CliConsole console,

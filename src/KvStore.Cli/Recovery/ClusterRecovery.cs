@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
 using KvStore.Client;
-using KvStore.Client.Standby;
-using KvStore.Shared.Indexes;
 using KvStore.Shared.Text;
 using KvStore.Shared.Versions;
 
@@ -52,7 +50,7 @@ internal static class ClusterRecovery
             await reconciliation.RunAsync(client, error, cancellationToken);
             error.WriteLine(options.Lost.Count == 0 ? "kvctl: the cluster has already been recovered"
                 : "kvctl: the cluster has already been recovered without these nodes");
-            await AwaitIndexesAsync(client, error, cancellationToken);
+            await IndexRebuilds.AwaitAsync(client, error, cancellationToken);
             return ExitCode.Ok;
         }
         error.WriteLine("kvctl: acknowledged writes that reached only the lost nodes will be lost. The survivors "
@@ -89,21 +87,8 @@ internal static class ClusterRecovery
         foreach (var step in plan.TakeOvers)
             error.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"kvctl: group {step.Group} is available again"));
-        await AwaitIndexesAsync(client, error, cancellationToken);
+        await IndexRebuilds.AwaitAsync(client, error, cancellationToken);
         return ExitCode.Ok;
-    }
-
-    private static async Task AwaitIndexesAsync(KvClient client, TextWriter progress,
-        CancellationToken cancellationToken)
-    {
-        var map = await client.Cluster.MapAsync(cancellationToken);
-        // The builds of a closed cluster may have to wait for its follower, or until it is opened.
-        if (map.Role is { Kind: not KvClusterRoleKind.Primary }) return;
-        var wait = new IndexBuildWait(client, Ambient.Time, Report, Report);
-        foreach (var keyspace in map.Keyspaces)
-            foreach (var index in keyspace.Indexes) await wait.RunAsync(keyspace.Name, index, cancellationToken);
-
-        void Report(string line) => progress.WriteLine($"kvctl: {ControlCharacters.Escape(line)}");
     }
 
     private static string Show(KvBytes key, KeyEncoding encoding) =>

@@ -47,31 +47,47 @@ public sealed class LostKeyCommandTests : IDisposable
         await AssertWholeAsync(cluster);
     }
 
-    [Fact]
+    /// <summary>Runs the steps of docs/operating/corruption.md.</summary>
+    [Theory, InlineData(1), InlineData(3)]
     [Trait("Category", "Long")]
-    public async Task Beside_a_continuous_backup_a_lost_key_is_restored_from_the_point_before_its_deletion()
+    public async Task Indexed_lost_keys_are_written_again_or_restored_beside_a_continuous_backup(int nodes)
     {
-        await using var cluster = await CorruptibleCluster.StartAsync(count: 1);
-        await cluster.DoAsync("put a/1 <a/1>");
+        const string Ann = """{"email":"ann"}""", Bob = """{"email":"bob"}""", Eve = """{"email":"eve"}""";
+        await using var cluster = await CorruptibleCluster.StartAsync(nodes);
+        await cluster.DoAsync("index create a/ email --field /email --unique");
+        await cluster.DoAsync($"put a/1 {Ann}");
+        await cluster.DoAsync($"put a/2 {Bob}");
+        await cluster.DoAsync($"put a/3 {Eve}");
+        await cluster.DoAsync("""put a/30 {"email":"joe"}""");
         await cluster.SettleAsync();
         using var store = new KvBackupStore(_backups);
         using var stop = new CancellationTokenSource();
         var backup =
             store.RunContinuousBackupAsync(cluster.Client, new() { Interval = TimeSpan.FromSeconds(0.5) }, stop.Token);
         await WaitForBackupAsync();
-        await cluster.CorruptAsync("<a/1>");
+        await cluster.CorruptAsync(Ann, Bob, Eve);
         await cluster.RunAsync("replica verify");
 
+        Assert.Equal(3, (await cluster.ListLostAsync(exitCode: 1, "--limit 0")).Length);
         var until = JsonElement.Parse(await cluster.DoAsync($"backup show {_backups} -o json")).EnumerateArray().Last()
             .GetProperty("until");
-        Assert.Equal(1, await cluster.AcceptLossAsync());
+        var accepted = await cluster.RunAsync("replica accept-loss --yes");
+        Assert.Contains("the index 'email' on 'a/' in keyspace 'default' is ready", accepted.Error,
+            StringComparison.Ordinal);
+        await cluster.DoAsync($"put a/2 {Bob}");
         await WaitForBackupAsync();
 
         var newest = await cluster.RunAsync($"restore {_backups} --prefix a/1");
         Assert.Equal((int)ExitCode.NotFound, newest.ExitCode);
         Assert.Contains("--at", newest.Error, StringComparison.Ordinal);
         await cluster.DoAsync($"restore {_backups} --prefix a/1 --at {until}");
-        Assert.Equal("<a/1>\n", await cluster.DoAsync("get a/1"));
+        await cluster.DoAsync($"restore {_backups} --prefix a/3 --at {until} --as found/");
+        await cluster.DoAsync($"put a/3 {(await cluster.DoAsync("get found/")).TrimEnd()}");
+
+        Assert.Equal("a/1\na/2\na/3\na/30\n", await cluster.DoAsync("index query a/ email --keys-only"));
+        await cluster.DoAsync("index verify a/ email");
+        await cluster.WaitUntilIntactAsync();
+        await cluster.DoAsync("replica verify");
 
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => backup);
