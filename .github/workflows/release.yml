@@ -112,4 +112,5 @@ jobs:
         run: |
           sums=$(sha256sum -- *)
           echo "$sums" >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*
+          notes="See CHANGELOG.md. The Arm64 archives and image are for development only (docs/start/install.md)."
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "$notes" ./*
