@@ -1,5 +1,6 @@
 using KvStore.Bench;
 using KvStore.Bench.Suite;
+using KvStore.Bench.Suite.Overload;
 
 if (args is ["suite"] || (args is ["suite", ..] && args.Contains("--help")))
 {
@@ -35,6 +36,11 @@ try
     if (args is ["leases", .. var others])
         return await new LeaseBench(LeaseBenchOptions.Parse(others)).RunAsync(Console.Out);
     if (args is ["connect", .. var words]) return await ConnectBench.RunAsync(words, Console.Out);
+    if (args is ["modest", var endpoints])
+    {
+        await ModestClient.RunAsync(endpoints, Console.Out);
+        return 0;
+    }
     if (args is ["train", .. var training])
     {
         await TrainingLoad.RunAsync(training, Console.Out);

@@ -4,6 +4,7 @@ using KvStore.Bench.Suite.Comparisons;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Indexes;
 using KvStore.Bench.Suite.Large;
+using KvStore.Bench.Suite.Overload;
 using KvStore.Bench.Suite.RealData;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Sharding;
@@ -85,6 +86,19 @@ internal static class Benchmarks
                         HotKeyLoad.SemaphoreSlots)),
                     new("ranges", w => ManyGroupsBench.CompareRangesAsync(w, w.Sizes, ratioMin: 0.8)),
                     new("standby", w => new StandbyBench(w, w.Sizes).RunAsync())),
+            ],
+        },
+        new("--overload", "3 and 10 times the capacity through each API, beside a modest client",
+            Rounds(3, 1), Seconds(3), new("load-seconds", 60, 10, Meaning: "the duration of the overload"),
+            new("keys", 100_000, 10_000),
+            new("seed", 0, Meaning: "draws the calls and the number of clients; 0 is puts of 100 bytes"))
+        {
+            Heading = OverloadBench.Describe,
+            Groups =
+            [
+                Overload("sdk", OverloadApi.Sdk), Overload("grpc", OverloadApi.Grpc),
+                Overload("http", OverloadApi.Http), Overload("batch", OverloadApi.Batch),
+                Overload("etcd", OverloadApi.Etcd),
             ],
         },
         new("--large", "memory, restarts and replica copies with large data", Rounds(3, 1), Seconds(2),
@@ -249,6 +263,10 @@ internal static class Benchmarks
 
     private static Row<Workspace> HotKeys(string name, params HotKeyScenario[] scenarios) =>
         new(name, w => new HotKeyBench(w).RunAsync(scenarios, w.Options.WithEtcd));
+
+    private static RowGroup Overload(string name, OverloadApi api) => Alone(
+        new($"{name}3", w => new OverloadBench(w, api, factor: 3).MeasureAsync()),
+        new($"{name}10", w => new OverloadBench(w, api, factor: 10).MeasureAsync()));
 
     private static Task Synchronously(Action run)
     {

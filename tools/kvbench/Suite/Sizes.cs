@@ -8,6 +8,7 @@ internal sealed class Sizes(Dictionary<string, double> values)
 {
     public int Rounds => (int)values["rounds"];
     public double Seconds => values["seconds"];
+    public int Seed => (int)values["seed"];
     public int Nodes => (int)values["nodes"];
     public int Groups => (int)values["groups"];
     public int Ranges => (int)values["ranges"];
@@ -44,6 +45,7 @@ internal sealed record Size(string Name, double Full, double? Quick = null, stri
         {
             "seconds" or "load-seconds" or "quiet-seconds" => Between(0.1, 86_400),
             "sdk-seconds" => Between(3, 86_400),
+            "seed" => Between(0, int.MaxValue),
             "nodes" => Between(3, 18),
             "gigabytes" => Between(0.001, 1000),
             "fraction" => Between(0.001, 1),
