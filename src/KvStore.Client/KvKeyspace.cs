@@ -410,6 +410,7 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.KeepsTtl = options.KeepTimeToLive;
         operation.UsesTtl = ttl != 0 || options.KeepTimeToLive;
         operation.FailsWithoutSpace = options.FailsWithoutSpace;
+        operation.Priority = options.Priority;
         operation.ClusterId = options.ClusterId;
         operation.FenceLock = fence;
         operation.FenceToken = options.Fence?.Token ?? 0;

@@ -1,3 +1,5 @@
+using KvStore.Client.Internal.Transport;
+
 namespace KvStore.Client;
 
 /// <summary>Options of a write.</summary>
@@ -56,6 +58,8 @@ public sealed record KvWriteOptions
     /// retried.
     /// </summary>
     internal bool FailsWithoutSpace { get; init; }
+
+    internal SendPriority Priority { get; init; }
 
     /// <summary>The only cluster that may receive the write, or null if a promoted standby may get it too.</summary>
     internal string? ClusterId { get; init; }

@@ -60,9 +60,10 @@ internal sealed class Dispatcher
         Completions = shared?.Completions ?? new CompletionQueue(log);
         Log = log;
         _leaderPollTicks = backoff.ToTicks(LeaderPollInterval);
+        AttemptTimeout = options.AttemptTimeout;
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
-        _order = new KeyOrder(Resume, backoff.ToTicks);
+        _order = new KeyOrder(Resume, backoff.ToTicks, _time);
         _opener = new SessionOpener(this, _sessions);
         _deadlineTimer = new DeadlineTimer(_time, Sweep);
         if (shared is not null) return;
@@ -88,6 +89,8 @@ internal sealed class Dispatcher
     /// How long a node may be unresponsive before an operation may be sent to another node, in timestamp ticks.
     /// </summary>
     public long AttemptTicks { get; }
+
+    public TimeSpan AttemptTimeout { get; }
 
     public uint UnaryAttemptMilliseconds { get; }
 
@@ -162,6 +165,7 @@ internal sealed class Dispatcher
 
     public void Answered(Operation operation, ReadOnlySpan<byte> answer)
     {
+        operation.Window?.Answered(operation);
         if (!operation.TryClaim())
         {
             operation.Release();
@@ -181,6 +185,7 @@ internal sealed class Dispatcher
 
     public void Answered<T>(Operation operation, T answer, Action<Operation, T> take)
     {
+        operation.Window?.Answered(operation);
         if (!operation.TryClaim())
         {
             operation.Release();
@@ -205,9 +210,15 @@ internal sealed class Dispatcher
             ? !ReferenceEquals(place.Connection, connection) : !Topology.Current.HasKeyspace(operation.Keyspace);
     }
 
+    /// <summary>Whether the operation's range or its leader has changed since the operation was routed.</summary>
+    public bool HasOutdatedRoute(Operation operation) => RouteOf(operation) is { } route
+        && (route.RangeId != operation.Route!.RangeId || route.Epoch != operation.Route.Epoch
+            || (!operation.FromAnyReplica && route.Group.Leader != operation.Node));
+
     /// <summary> Retries or fails an operation after a failed attempt. Takes ownership of the operation. </summary>
     public void OnFailure(Operation operation, Failure failure)
     {
+        operation.Window?.Failed(operation, failure);
         failure = Denials.Confirm(failure, operation.Route, ref operation.Lookup);
         // Record whether this attempt may have applied the write. An attempt that failed with SessionExpired was never
         // applied, although the node reports an unknown outcome for it. The node does so only because it cannot know
@@ -491,6 +502,7 @@ internal sealed class Dispatcher
 
     private void Finish<T>(Operation operation, T cause, Func<Operation, T, Exception> toException)
     {
+        operation.Window?.Leave(operation);
         if (!operation.TryClaim())
         {
             operation.Release();

@@ -31,6 +31,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public Failure? Earlier { get; init; }
     /// <summary>Whether the cause is a full disk or full memory. That condition lasts until data is deleted.</summary>
     public bool LacksSpace => Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull;
+    /// <summary>Whether the node is overloaded or enforces a rate limit, so that fewer attempts would help.</summary>
+    public bool IsThrottling => Code == ErrorCode.ResourceExhausted && RetryAfter > TimeSpan.Zero && !OutcomeUnknown
+        && !LacksSpace && Reason != KvErrorReason.LeaseTableFull && Reported is not { Index.Length: > 0 };
     /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
     /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>

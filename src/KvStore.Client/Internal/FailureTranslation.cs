@@ -70,9 +70,10 @@ internal static class FailureTranslation
     {
         var outcome = operation.IsWrite && (operation.MayBeApplied || phase == TimeoutPhase.Sent)
             ? KvOutcome.Unknown : KvOutcome.NotApplied;
-        var message =
-            new StringBuilder().Append(Name(operation)).Append(": no answer within ").Append(
-                Seconds(operation.Timeout));
+        var timeout = Seconds(operation.Timeout);
+        var message = new StringBuilder(Name(operation)).Append(phase == TimeoutPhase.Queued && operation.Attempts == 0
+            ? $": not sent within {timeout}, because too many calls of this client are waiting; start fewer at once"
+            : $": no answer within {timeout}");
         if (outcome == KvOutcome.Unknown) message.Append("; the write may or may not have taken effect");
         if (operation.LastFailure is not { } last) return new KvTimeoutException(message.ToString(), outcome);
         message.Append("; last error: ").Append(last.Message);
@@ -143,6 +144,8 @@ internal enum TimeoutPhase
 {
     /// <summary>The operation was waiting for its first attempt or for a retry.</summary>
     Waiting,
+    /// <summary>The operation was waiting for a place among the attempts in flight.</summary>
+    Queued,
     /// <summary>An attempt was in flight and may have reached its node.</summary>
     Sent,
 }

@@ -1,6 +1,7 @@
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
+using KvStore.Client.Internal.Transport;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
@@ -112,7 +113,8 @@ public sealed class KvJobRun : IAsyncDisposable, IJobAttempt
         var ending = _table.Completion(_table.AssumeRun(Job, _claimed));
         var result = await _client.Transaction().AcrossRanges()
             .When(ending.Condition).Then(ending.Writes.ToOperations())
-            .CommitAsync(new KvWriteOptions { Fence = _held.CommitFence }, cancellationToken).ConfigureAwait(false);
+            .CommitAsync(new KvWriteOptions { Fence = _held.CommitFence, Priority = SendPriority.Commit },
+                cancellationToken).ConfigureAwait(false);
         await (result.Succeeded ? _held.ReleaseAsync(ending.Release)
             : EndAsync(_table.Completion, effects: null, cancellationToken)).ConfigureAwait(false);
     }

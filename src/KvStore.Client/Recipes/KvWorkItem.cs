@@ -1,5 +1,6 @@
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Recipes.Jobs;
+using KvStore.Client.Internal.Transport;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
 using Microsoft.Extensions.Logging;
@@ -247,7 +248,8 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
         async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
             await _table.CommitAsync(
                 _table.Client.Transaction().When([.. conditions, .. ending.TargetConditions]).Then(operations),
-                new KvWriteOptions { Fence = commitFence }, cancellationToken).ConfigureAwait(false)
+                new KvWriteOptions { Fence = commitFence, Priority = SendPriority.Commit }, cancellationToken)
+                .ConfigureAwait(false)
                 is { Succeeded: true } done ? done : null;
     }
 

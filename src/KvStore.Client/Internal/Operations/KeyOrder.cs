@@ -14,11 +14,12 @@ namespace KvStore.Client.Internal.Operations;
 /// </remarks>
 /// <param name="resume">Dispatches an operation whose turn has come. The flag says whether it may do so inline.</param>
 /// <param name="toTicks">Converts a timeout to timestamp ticks.</param>
-internal sealed class KeyOrder(Action<Operation, bool> resume, Func<TimeSpan, long> toTicks)
+internal sealed class KeyOrder(Action<Operation, bool> resume, Func<TimeSpan, long> toTicks, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Operation?> _lastOfLine = [];
     private int _waiting;
+    private ScanSchedule _scans;
 
     /// <summary>Returns true if the caller must dispatch the operation. Otherwise, the line takes ownership.</summary>
     public bool TryEnter(Operation operation)
@@ -98,6 +99,7 @@ internal sealed class KeyOrder(Action<Operation, bool> resume, Func<TimeSpan, lo
         lock (_gate)
         {
             if (_waiting == 0) return false;
+            if (!_scans.TryBegin(now, _waiting + _lastOfLine.Count, time)) return true;
             foreach (var last in _lastOfLine.Values)
             {
                 var first = last!;

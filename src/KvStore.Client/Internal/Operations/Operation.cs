@@ -3,6 +3,7 @@ using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Sessions;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transactions;
+using KvStore.Client.Internal.Transport;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Wire;
 using KvStore.Shared.Versions;
@@ -65,6 +66,7 @@ internal sealed class Operation
     /// <summary>Whether the operation is a get whose caller needs to know if the key is contended.</summary>
     public bool IsOfTransaction;
     public bool FailsWithoutSpace;
+    public SendPriority Priority;
     /// <summary>The name of the fence's lock in UTF-8, or null if the write has no fence.</summary>
     public byte[]? FenceLock;
     public ulong FenceToken;
@@ -89,6 +91,8 @@ internal sealed class Operation
     public ulong Node;
     /// <summary>The endpoint that forwards the current attempt, or null if it goes directly to its node.</summary>
     public Reachability? Relay;
+    /// <summary>The window in which the current attempt has a place, or null.</summary>
+    public SendWindow? Window;
     public ClientSession? Session;
     public ulong Sequence;
     /// <summary>
@@ -190,6 +194,7 @@ internal sealed class Operation
     /// </summary>
     public void Release()
     {
+        Window?.Leave(this);
         Order?.Leave(this, mayDispatch: false);
         DropSession();
         DropHolder();
@@ -341,6 +346,7 @@ internal sealed class Operation
         BulkAnsweredAt = 0;
         IsLoggedRead = false;
         FailsWithoutSpace = false;
+        Priority = SendPriority.Ordinary;
         FenceLock = null;
         FenceToken = 0;
         ClusterId = null;

@@ -10,7 +10,8 @@ namespace KvStore.Client.Internal.Operations;
 /// <param name="first">The write, with its route and session.</param>
 /// <param name="bytesLeft">The size to which the riders are limited.</param>
 /// <param name="takesReads">Whether a get may follow a small put as a <see cref="LoggedRead"/>.</param>
-internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads)
+/// <param name="countMax">The number to which the riders are limited.</param>
+internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads, int countMax = int.MaxValue)
 {
     /// <summary>An upper bound of the bytes that an operation takes besides its key, its values and its lock.</summary>
     private const int OverheadBytes = 64;
@@ -24,7 +25,7 @@ internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads)
     private const int LargeResultsMax = 8;
 
     private int _bytesLeft = bytesLeft;
-    private int _largeResults;
+    private int _count, _largeResults;
     private Operation? _lastRidingWrite;
 
     public bool TryAdd(Operation next)
@@ -41,7 +42,8 @@ internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads)
 
         _bytesLeft -= OverheadBytes + next.Key.Length + next.Value.Length + next.Expectation.ExpectedValue.Length
             + (next.FenceLock?.Length ?? 0);
-        if (_bytesLeft < 0 || (next.MayReturnValue && ++_largeResults > LargeResultsMax)) return false;
+        if (_bytesLeft < 0 || ++_count > countMax) return false;
+        if (next.MayReturnValue && ++_largeResults > LargeResultsMax) return false;
 
         if (!isRead) _lastRidingWrite = next;
         return true;

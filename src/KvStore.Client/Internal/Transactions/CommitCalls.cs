@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Client.Internal.Transactions.Turns;
+using KvStore.Client.Internal.Transport;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -28,7 +29,11 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
             .Then(writes?.ToOperations(keyspace.Limits) ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
         if (transaction.IsEmpty) return true;
-        var commit = new KvWriteOptions { Timeout = timeout, Fence = fence, ClusterId = reads.ClusterId };
+        var commit = new KvWriteOptions
+        {
+            Timeout = timeout, Fence = fence, ClusterId = reads.ClusterId,
+            Priority = reservation.IsEmpty && turn is null ? SendPriority.Commit : SendPriority.BlockingCommit,
+        };
         try
         {
             return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;

@@ -37,11 +37,9 @@ internal sealed class AttemptTimer(TimeSpan limit, TimeProvider time)
     }
 
     /// <summary>Records that the node has completed an attempt which began at the given timestamp.</summary>
-    public AttemptResult Completed(long began)
+    public void Completed(long began)
     {
-        if (time.GetElapsedTime(began) < limit / 3) return AttemptResult.Prompt;
-        Interlocked.Increment(ref _slowResponses);
-        return AttemptResult.Slow;
+        if (time.GetElapsedTime(began) >= limit / 3) Interlocked.Increment(ref _slowResponses);
     }
 
     private void StartPeriod(CancellationTokenSource source, int periodsLeft)

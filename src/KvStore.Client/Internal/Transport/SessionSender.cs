@@ -30,6 +30,9 @@ internal sealed class SessionSender : IOperationSender
     private readonly Dispatcher _dispatcher;
     /// <summary>Null unless the client is a bulk load.</summary>
     private readonly BulkQueueTime? _bulk;
+    /// <summary>Null in a bulk load, which the node paces.</summary>
+    private readonly SendWindows? _windows;
+    private readonly Action<Operation> _append;
     private readonly Lock _gate = new();
     private readonly List<Operation> _expired = [];
     private readonly List<Operation> _misplaced = [];
@@ -41,8 +44,14 @@ internal sealed class SessionSender : IOperationSender
     private bool _closed;
     private SessionStream? _stream;
 
-    public SessionSender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) =>
-        (_connection, _dispatcher, _bulk) = (connection, dispatcher, isBulk ? new BulkQueueTime() : null);
+    public SessionSender(NodeConnection connection, Dispatcher dispatcher, bool isBulk)
+    {
+        _connection = connection;
+        _dispatcher = dispatcher;
+        _bulk = isBulk ? new BulkQueueTime() : null;
+        _windows = isBulk ? null : new SendWindows(dispatcher, _ => WindowLimits.OfStream(dispatcher.AttemptTimeout));
+        _append = Append;
+    }
 
     /// <summary>
     /// Whether the queue should be sent now. The caller must hold the lock. Delayed writes are checked again on the
@@ -59,9 +68,7 @@ internal sealed class SessionSender : IOperationSender
             closed = _closed;
             if (!closed)
             {
-                _bulk?.Enqueued(operation);
-                _queue.Add(operation);
-                _isUrgent |= !operation.IsWrite || operation.Value.Length > HeldValueBytesMax;
+                if (_windows?.Of(operation).TryEnter(operation) != false) Append(operation);
                 if (_pumping) return;
             }
         }
@@ -73,6 +80,7 @@ internal sealed class SessionSender : IOperationSender
     {
         lock (_gate)
         {
+            if (!_closed) _windows?.Admit(_append);
             if (_pumping || !HasOperationsDue) return;
             _pumping = true;
         }
@@ -81,13 +89,14 @@ internal sealed class SessionSender : IOperationSender
 
     public bool Sweep(long now)
     {
-        bool pending;
+        // This comes first, so that the places that an unresponsive node frees below are not filled again.
+        var pending = _windows?.Sweep(now) ?? false;
         SessionStream? stream;
         lock (_gate)
         {
             if (_bulk is not null) _queue.ForEach(_bulk.ExtendUnsent);
             WaitingList.TakeExpired(_queue, now, _expired);
-            pending = _queue.Count > 0 || _pumping;
+            pending |= _queue.Count > 0 || _pumping;
             stream = _stream;
         }
         foreach (var operation in _expired) _dispatcher.Expire(operation, TimeoutPhase.Waiting);
@@ -118,6 +127,15 @@ internal sealed class SessionSender : IOperationSender
         }
         stream?.Close();
         foreach (var operation in left) _dispatcher.OnFailure(operation, Dispatcher.Disposed);
+        _windows?.Close();
+    }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private void Append(Operation operation)
+    {
+        _bulk?.Enqueued(operation);
+        _queue.Add(operation);
+        _isUrgent |= !operation.IsWrite || operation.Value.Length > HeldValueBytesMax;
     }
 
     /// <summary>Sends operations until none are due. At most one pump runs at a time.</summary>

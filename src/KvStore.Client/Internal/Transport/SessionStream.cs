@@ -154,13 +154,20 @@ internal sealed class SessionStream
                     operation.Release();
                     continue;
                 }
+                if (_bulk is null && operation.Deadline <= now)
+                {
+                    _dispatcher.Expire(operation, TimeoutPhase.Waiting);
+                    continue;
+                }
                 bytes += Add(operation, now);
                 if (operation.Later is null) continue;
 
-                var limits = new RiderLimits(operation, Math.Min(bytesMax - bytes, _slots.Room), takesReads: true);
+                var limits = new RiderLimits(operation, Math.Min(bytesMax - bytes, _slots.Room), takesReads: true,
+                    operation.Window?.RiderRoom ?? int.MaxValue);
                 _dispatcher.TakeRiders(operation, limits, _connection.Address, _riders);
                 foreach (var rider in _riders)
                 {
+                    operation.Window?.Enter(rider);
                     _bulk?.Enqueued(rider);
                     bytes += Add(rider, now);
                 }

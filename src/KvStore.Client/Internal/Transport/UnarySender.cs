@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
@@ -24,18 +23,14 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds) + (isBulk ? BulkPauseMax : default),
             dispatcher.Time);
 
-    /// <summary>
-    /// Each group has a window, so that a group without a quorum delays no other. Bulk writes have none, because the
-    /// node paces them, and neither has the client of a single HTTP request.
-    /// </summary>
-    private ConcurrentDictionary<ulong, WriteWindow>? _windows;
+    /// <summary>Null until the first operation that needs a window.</summary>
+    private SendWindows? _windows;
 
+    /// <summary>Bulk writes have no window, because the node paces them. Neither has a single HTTP request.</summary>
     public void Enqueue(Operation operation)
     {
-        var window = !operation.IsWrite || isBulk || dispatcher.Connections.Only is not null ? null
-            : LazyInitializer.EnsureInitialized(ref _windows, static () => [])
-                .GetOrAdd(operation.Route!.Group.GroupId, static _ => new WriteWindow());
-        if (window is null || window.TryEnter(operation, dispatcher.Now)) _ = SendAsync(operation, window);
+        var hasWindow = !isBulk && dispatcher.Connections.Only is null;
+        if (!hasWindow || (_windows ?? CreateWindows()).Of(operation).TryEnter(operation)) _ = SendAsync(operation);
     }
 
     public void Flush()
@@ -45,41 +40,33 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     public bool Sweep(long now)
     {
         if (_windows is null) return false;
-        var (pending, taken) = (false, new List<Operation>());
-        foreach (var (_, window) in _windows) pending |= window.TakeExpired(now, taken);
-        foreach (var write in taken) dispatcher.Expire(write, TimeoutPhase.Waiting);
-        taken.Clear();
-        // The waiting writes are routed again, because each would otherwise spend an attempt on a frozen node.
-        foreach (var (_, window) in _windows) window.TakeStalled(now, dispatcher.AttemptTicks, taken);
-        if (taken.Count > 0) _ = dispatcher.Topology.RefreshAsync();
-        foreach (var write in taken) dispatcher.Dispatch(write);
+        var pending = _windows.Sweep(now);
+        _windows.Admit(SendLater);
         return pending;
     }
 
-    public void Close()
+    public void Close() => _windows?.Close();
+
+    private SendWindows CreateWindows() => LazyInitializer.EnsureInitialized(ref _windows,
+        () => new(dispatcher, isWrite => WindowLimits.OfUnaryCalls(isWrite, dispatcher.AttemptTimeout)));
+
+    private void AdmitWaiting(SendWindow? window)
     {
-        if (_windows is null) return;
-        var left = new List<Operation>();
-        foreach (var (_, window) in _windows) window.TakeExpired(long.MaxValue, left);
-        foreach (var write in left) dispatcher.OnFailure(write, Dispatcher.Disposed);
+        while (window?.Admit() is { } operation) SendLater(operation);
     }
 
-    private void Leave(WriteWindow? window, AttemptResult result)
-    {
-        window?.Leave(result, dispatcher.Now);
-        // An attempt can fail synchronously, so sending on this thread could recurse once per waiting write.
-        while (window?.Admit() is { } write)
-            ThreadPool.UnsafeQueueUserWorkItem(static next => _ = next.Sender.SendAsync(next.write, next.window),
-                (Sender: this, write, window), preferLocal: false);
-    }
+    /// <summary>An attempt can fail synchronously, so sending at once could recurse per waiting operation.</summary>
+    private void SendLater(Operation operation) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static next => _ = next.Sender.SendAsync(next.operation),
+            (Sender: this, operation), preferLocal: false);
 
-    private async Task SendAsync(Operation operation, WriteWindow? window)
+    private async Task SendAsync(Operation operation)
     {
-        var result = AttemptResult.Failed;
+        var window = operation.Window;
         if (operation.IsClaimed)
         {
-            Leave(window, result);
             operation.Release();
+            AdmitWaiting(window);
             return;
         }
         Failure? failure = null;
@@ -94,7 +81,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
             var call = shared is null ? Call(operation, options)
                 : connection.Kv.WriteInOrderAsync(OrderedBatch.RequestOf(shared), options).ResponseAsync;
             await call.ConfigureAwait(false);
-            result = _limit.Completed(now);
+            _limit.Completed(now);
             if (shared is null) Take(operation, call);
             else OrderedBatch.Answer(dispatcher, shared, ((Task<WriteInOrderResponse>)call).Result);
             connection.Works();
@@ -114,10 +101,6 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         {
             failure = FailureReader.Read(e, connection.Address);
         }
-        finally
-        {
-            Leave(window, result);
-        }
         if (failure is not null)
         {
             if (failure is { Code: ErrorCode.Unavailable, OutcomeUnknown: false, Cause: not null })
@@ -130,6 +113,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
                 else dispatcher.OnFailure(failed, failure);
             }
         }
+        AdmitWaiting(window);
         dispatcher.Completions.Drain();
     }
 

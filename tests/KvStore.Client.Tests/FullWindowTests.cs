@@ -3,10 +3,10 @@ using KvStore.Client.Internal.Transport;
 namespace KvStore.Client.Tests;
 
 /// <summary>
-/// Each test begins with a full window of unary writes that their node never answers. The writes have distinct keys,
+/// Each test begins with a full window of writes that their node never answers. The writes have distinct keys,
 /// because a call waits for earlier calls on its key before it reaches the window.
 /// </summary>
-public sealed class WriteWindowTests : IAsyncLifetime
+public abstract class FullWindowTests(KvTransport transport, int size) : IAsyncLifetime
 {
     private static readonly TimeSpan Attempt = TimeSpan.FromHours(1);
 
@@ -19,12 +19,14 @@ public sealed class WriteWindowTests : IAsyncLifetime
     {
         _cluster = await FakeCluster.StartAsync();
         _cluster.State.Lead(2, 1);
-        _client = await _cluster.ConnectAsync(KvTransport.Unary,
+        _client = await _cluster.ConnectAsync(transport,
             o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (_clock, Attempt, 20 * Attempt));
         await _client.PutAsync("a", "0");
-        _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, WriteWindow.InitialSize)]);
-        _unanswered = IncrementAsync(Keys("a/unanswered", WriteWindow.InitialSize));
-        await Patiently.UntilAsync(() => _cluster.Node(1).Silenced.CurrentCount == WriteWindow.InitialSize, "sent");
+        _cluster.Node(1).Seen.Clear();
+        _cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, size)]);
+        _unanswered = IncrementAsync(Keys("a/unanswered", size));
+        await Patiently.UntilAsync(() => HasSilencedWindow(_cluster.Node(1)), "sent");
+        _cluster.Node(1).ClearFates();
     }
 
     public async Task DisposeAsync()
@@ -62,9 +64,17 @@ public sealed class WriteWindowTests : IAsyncLifetime
         foreach (var key in keys) Assert.Equal("1", await _client.GetStringAsync(key));
     }
 
+    private bool HasSilencedWindow(FakeNode node) => transport == KvTransport.Unary
+        ? node.Silenced.CurrentCount == size
+        : node.Seen.Sum(batch => batch.Operations.Count) == size && node.Silenced.CurrentCount == node.Seen.Count;
+
     private static string[] Keys(string prefix, int count) =>
         [.. Enumerable.Range(0, count).Select(number => $"{prefix}/{number}")];
 
     private Task IncrementAsync(string[] keys) =>
         Task.WhenAll(keys.Select(async key => { await _client.IncrementAsync(key); }));
+
+    public sealed class Unary() : FullWindowTests(KvTransport.Unary, WindowLimits.UnaryWriteSize);
+
+    public sealed class Session() : FullWindowTests(KvTransport.Session, WindowLimits.StreamSize);
 }
