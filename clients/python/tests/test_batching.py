@@ -199,6 +199,7 @@ def test_queued_writes_without_batches_take_over_the_connections_of_finished_one
         asyncio.run(main())
 
 
+THROTTLED = (problem(429, "RESOURCE_EXHAUSTED")[:-1] + b', "retryAfterMs": 5000}', 429, PROBLEM_TYPE)
 OLD_NODE = (problem(404, "NOT_FOUND", "the HTTP API has no such path"), 404, PROBLEM_TYPE)
 
 
@@ -231,6 +232,55 @@ def test_the_status_of_a_batch_is_no_result_of_its_calls(
         assert await scene.is_batching()
 
     run(test)
+
+
+def test_the_calls_of_a_throttled_batch_pause_and_share_a_batch_again() -> None:
+    pauses = list[float]()
+
+    async def sleep(_: object, seconds: float) -> None:
+        pauses.append(seconds)
+
+    async def test(scene: Scene) -> None:
+        calls, exchange = await scene.batch(4)
+        exchange.respond(*THROTTLED)
+        assert [len(each.request.items) for each in await scene.answer(4)] == [4]
+        assert (await asyncio.gather(*calls), [int(seconds) for seconds in pauses]) == ([True] * 4, [5] * 4)
+
+    with mock.patch("kvstore._asyncio_runtime.AsyncioRuntime.sleep", sleep):
+        run(test)
+
+
+def test_the_refusal_of_a_later_batch_does_not_hide_an_unknown_outcome() -> None:
+    paused = list[asyncio.Future[None]]()
+
+    async def sleep(_: object, __: float) -> None:
+        """Resumes both calls in the same iteration of the event loop."""
+        paused.append(resumed := asyncio.get_running_loop().create_future())
+        if len(paused) == 2:
+            while paused:
+                asyncio.get_running_loop().call_soon(paused.pop().set_result, None)
+        await resumed
+
+    async def test(scene: Scene) -> None:
+        calls, exchange = await scene.batch(2)
+        unknown = problem(503, "UNAVAILABLE").replace(b"false", b"true")
+        exchange.stream(b"".join(frame(index, unknown, 503, f"content-type: {PROBLEM_TYPE}\n") for index in range(2)))
+        exchange.stream(b"")
+        for _ in calls:
+            (await scene.node.next()).respond(*THROTTLED)
+        exchange = await scene.node.next()
+        assert len(exchange.request.items) == 2
+        exchange.respond(problem(503, "UNAVAILABLE"), 503, PROBLEM_TYPE)
+        for _ in calls:
+            (await scene.node.next()).respond(problem(403, "PERMISSION_DENIED"), 403, PROBLEM_TYPE)
+
+        for call in calls:
+            with pytest.raises(KvError, match="PERMISSION_DENIED") as raised:
+                await call
+            assert raised.value.outcome_unknown
+
+    with mock.patch("kvstore._asyncio_runtime.AsyncioRuntime.sleep", sleep):
+        run(test)
 
 
 @pytest.mark.parametrize(

@@ -116,9 +116,15 @@ export function unrelatedClustersError(): KvError {
 }
 
 export function backlogError(): KvError {
-  const detail = "The write was not sent, because too many earlier writes of this client are waiting. "
+  const detail = "The call was not sent, because too many earlier calls of this client are waiting. "
     + "Start fewer at once.";
   return new KvError({ code: "RESOURCE_EXHAUSTED", detail });
+}
+
+/** Whether a node has refused an attempt because it receives too many, so that fewer attempts would help. */
+export function isThrottling({ code, reason = "", retryAfterMs, outcomeUnknown, index }: KvError): boolean {
+  const isRefusal = code === "RESOURCE_EXHAUSTED" && !!retryAfterMs && !outcomeUnknown;
+  return isRefusal && !["DISK_FULL", "MEMORY_FULL", "LEASE_TABLE_FULL"].includes(reason) && !index;
 }
 
 /** Returns the reason of an abort. A `KvError`, such as that of a lost lock, must not deny a write that was sent. */

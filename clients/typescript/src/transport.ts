@@ -7,7 +7,7 @@ import { Discovery } from "./discovery.js";
 import { Endpoints, type Endpoint } from "./endpoints.js";
 import { KvError } from "./error.js";
 import {
-  abortError, backlogError, connectionError, foreignReplyError, replyError, successorError, withRefusal,
+  abortError, backlogError, connectionError, foreignReplyError, isThrottling, replyError, successorError, withRefusal,
 } from "./failures.js";
 import { FetchConnector } from "./fetch-connector.js";
 import { KeyOrder } from "./key-order.js";
@@ -19,6 +19,7 @@ import type { ClientOptions } from "./options.js";
 import { isFromNode } from "./origin.js";
 import { builtin, randomUuid } from "./platform.js";
 import { KeyPrefix } from "./prefix.js";
+import { RetryBudget } from "./retry-budget.js";
 import { SignIn } from "./sign-in.js";
 import { linkedController, onAbort } from "./signals.js";
 import { backoff, sleep, startNetworkTimer } from "./time.js";
@@ -70,6 +71,7 @@ export class Transport {
   readonly #order: KeyOrder;
   readonly #closed = new AbortController();
   readonly #writes = new WriteLimiter();
+  readonly #budget = new RetryBudget();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
   readonly #idleKeys: IdempotencyKey[] = [];
 
@@ -224,8 +226,15 @@ export class Transport {
     const attempts = new Attempts(!!call.isWrite);
     let takeovers = call.takeovers ?? this.takeovers;
     let wasSent = false;
+    let budget = this.#isNewWork(call) ? this.#budget : undefined;
+    const lastStartAt = deadline - (deadline - performance.now()) * (1 - queuedShare);
+    let throttled: KvError | undefined;
     for (;;) {
       const { mayHaveApplied, failures } = attempts;
+      // The budget does not delay a call that rides out a failover, or that must learn its outcome.
+      if (wasSent && (!throttled || mayHaveApplied)) budget = undefined;
+      if (budget && !budget.tryEnter() && !await budget.wait(lastStartAt - performance.now(), signal))
+        throw throttled ?? backlogError();
       let endpoint: Endpoint | undefined;
       let leader: Endpoint | undefined;
       let token: string | undefined;
@@ -243,19 +252,23 @@ export class Transport {
         const known = wasSent ? undefined : this.#leaders.route(call, request.headers);
         if (known !== this.endpoints.current) leader = known;
         endpoint = request.endpoint = call.endpoint ?? leader ?? this.endpoints.current;
-        // A retry travels alone, so that whatever has failed its batch cannot fail it again.
-        const mayShare = !wasSent && this.#node?.usesSockets;
+        // Unless it was throttled, a retry travels alone, so that whatever has failed its batch cannot fail it again.
+        const mayShare = (!wasSent || throttled) && this.#node?.usesSockets;
         const sender = mayShare && this.#batcher?.covers(call) ? this.#batcher : this.#connector;
         wasSent = true;
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
         this.#discovery.mark(request.headers);
         const limitMs = Math.min(waitMs + attemptMs * attempts.patience, deadline - performance.now());
-        return await this.#attempt(sender, call, request, leader ? limitMs * leaderShare : limitMs, read);
+        const result = await this.#attempt(sender, call, request, leader ? limitMs * leaderShare : limitMs, read);
+        budget?.leave();
+        return result;
       } catch (error) {
+        throttled = error instanceof KvError && isThrottling(error) ? error : undefined;
+        budget?.leave(throttled?.retryAfterMs);
         if (error === signal?.reason) throw abortError(error, !!call.isWrite && (mayHaveApplied || !!endpoint));
         if (error instanceof BatchRefusal) {
-          attempts.mayHaveApplied = error.mayHaveRun && mayWriteWith(call);
+          attempts.mayHaveApplied ||= error.mayHaveRun && mayWriteWith(call);
           continue;
         }
         if (!(error instanceof KvError) || call.endpoint) throw error;
@@ -283,12 +296,20 @@ export class Transport {
         const delayMs = Math.min(requiredMs, call.delayMaxMs ?? Infinity) + backoff(failures);
         if (performance.now() + delayMs >= deadline) throw withRefusal(error, attempts.refusal);
         // A write that needs a retry may wait for an unavailable group, and must not hold up those to other groups.
-        this.#writes.stepAside(request);
+        // A throttled write keeps its turn, because another write would only add to the load.
+        if (!throttled) this.#writes.stepAside(request);
         await this.pause(delayMs, signal).catch((reason: unknown) => {
           throw abortError(reason, attempts.mayHaveApplied);
         });
       }
     }
+  }
+
+  /** Whether the retry budget applies. It never delays a call that keeps or frees something, or that waits. */
+  #isNewWork({ method, path, isWrite, isRead, isStream, waitMs, operation = "" }: Call): boolean {
+    const isOnData = isWrite ? !jobEnding.test(operation) : isRead === true || method === "GET";
+    const resolvesLock = operation === "keyspace.describe";
+    return isOnData && path.startsWith(this.keyspace) && !isStream && !waitMs && !resolvesLock;
   }
 
   #mustChooseCluster(call: Call): boolean {

@@ -154,6 +154,20 @@ test.for<[number, string]>([[401, "TOKEN_EXPIRED"], [429, "RESOURCE_EXHAUSTED"],
     expect(relay.batches).toHaveLength(2);
   });
 
+test("the calls of a throttled batch are not sent singly at once", async () => {
+  const relay = await Relay.start();
+  const kv = relay.connect();
+  await kv.put("first", "");
+  const problem = { status: 429, code: "RESOURCE_EXHAUSTED", detail: "", retryAfterMs: 3_600_000 };
+  relay.onBatch = ({ response }) =>
+    response.writeHead(429, { "Content-Type": "application/problem+json" }).end(JSON.stringify(problem));
+
+  const outcomes = await Promise.all(range(4).map(key => kv.increment(`${key}`).catch((error: unknown) => error)));
+
+  const refusal = { code: "RESOURCE_EXHAUSTED", outcomeUnknown: false };
+  expect(outcomes).toMatchObject([1n, refusal, refusal, refusal]);
+});
+
 test.for<[string, Handler, boolean]>([
   ["an old node's refusal", oldNode, false],
   ["a proxy's error", page(504), true],

@@ -128,6 +128,40 @@ test("writes that are retried give up their slots", async () => {
   expect(asked[256].second).toBe(0);
 });
 
+const throttling = reusable(429, '{"status":429,"code":"RESOURCE_EXHAUSTED","detail":"","retryAfterMs":100}',
+  { "Content-Type": "application/problem+json" });
+
+test("a node that refuses everything receives few attempts, and no outcome is unknown", async () => {
+  const [kv, asked] = connect([[() => throttling]], { timeoutMs: 3000 });
+  const errors = await deleteKeys(kv, 600) as KvError[];
+  expect(asked.filter(each => each.second === 1).length).toBeLessThanOrEqual(160);
+  expect(errors.filter(each => each.code !== "RESOURCE_EXHAUSTED" || each.outcomeUnknown)).toEqual([]);
+});
+
+test("a burst succeeds after throttling", async () => {
+  const [kv] = connect([[...Array<Answer>(300).fill(() => throttling), slow(20)]], { timeoutMs: 3000 });
+  expect(new Set(await deleteKeys(kv, 2000))).toEqual(new Set([true]));
+});
+
+test("the retry budget does not delay the calls that ride out a failover", async () => {
+  const down = reusable(503, "down", { "Retry-After": "1" });
+  const [kv, asked] = connect([[() => throttling, ...Array<Answer>(100).fill(() => down), slow(5000)]],
+    { attemptTimeoutMs: 10_000 });
+  await deleteKeys(kv, 100);
+  expect([asked.length, asked.at(-1)?.second]).toEqual([201, 1]);
+});
+
+test("the retry budget does not delay a renewal", async () => {
+  const fetch = async (url: string) => url.includes("/keyspaces/") ? throttling
+    : url.endsWith("/renew") ? reusable(204, "") : reusable(200, '{"lease":"1","ttlMs":1000}');
+  const kv = new Client("http://127.0.0.1:1", { fetch, timeoutMs: 3000 });
+  const lease = await kv.lease({ ttlMs: 1000 });
+  const reads = Promise.allSettled(Array.from({ length: 300 }, (_, key) => kv.get(`${key}`)));
+  await vi.advanceTimersByTimeAsync(1500);
+  expect(lease.signal.aborted).toBe(false);
+  await Promise.all([kv.close(), reads, vi.advanceTimersByTimeAsync(100)]);
+});
+
 test("a proxy cannot delay a renewal beyond its lease", async () => {
   const grant: Answer = () => Response.json({ lease: "1", ttlMs: 60_000 });
   const renewed: Answer = () => new Response(null, { status: 204 });

@@ -15,6 +15,7 @@ from ._batcher import Batcher
 from ._dialing import dial_staggered
 from ._key_order import KeyOrder
 from ._pool import Connection, Pool
+from ._retry_budget import RetryBudget
 from ._runtime import Address, Runtime, Signal, run
 from ._write_limiter import WriteLimiter
 
@@ -30,6 +31,7 @@ class AsyncioRuntime(Runtime):
         self.choice_mutex = _ChoiceMutex()
         self.write_limiter = WriteLimiter()
         self.pool.expected_requests = self.write_limiter.next_round
+        self.retry_budget = RetryBudget()
         self.batcher = Batcher()
         self.key_order = KeyOrder(self.start)
         self._loop = asyncio.get_running_loop()

@@ -7,7 +7,7 @@ from typing import Any
 from . import _clock
 from ._batch_format import BYTES_MAX, CONTENT_TYPE, ITEMS_MAX, FrameReader
 from ._batch_route import BatchRoute
-from ._failures import response_error
+from ._failures import is_throttling, response_error
 from ._reply import Reply
 from ._response import Response
 from ._settings import Endpoint
@@ -165,6 +165,10 @@ class Batch:
     def _refuse(self, response: Response) -> None:
         # Only a node's own error proves that no item has run.
         error = response_error(response, may_write=True)
+        if is_throttling(error):
+            # Sending the calls singly would multiply the node's load, so each waits as if it had been refused itself.
+            self._finish_all(response)
+            return
         is_passing = not error.outcome_unknown and (error.is_transient or error.status == 401)
         if not is_passing:
             self._route.suspend(self._endpoint, f"it returned the status {response.status}")

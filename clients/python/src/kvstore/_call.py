@@ -51,6 +51,13 @@ class Call:
         """Whether an attempt without a response can have changed something."""
         return self.method != "GET" and self.path != "tokens" and not self.is_read
 
+    def is_new_work(self, keyspace: str) -> bool:
+        """Whether the retry budget applies. It never delays a call that keeps or frees something, or that waits."""
+        is_on_data = (self.is_write or self.is_read or self.method == "GET") and self.path.startswith(keyspace)
+        completes_job = self.method == "POST" and self.path.endswith("/complete")
+        resolves_lock = self.operation == "keyspace.describe"
+        return is_on_data and not (self.is_cleanup or self.is_stream or self.wait or completes_job or resolves_lock)
+
     def head(self, endpoint: Endpoint, token: str | None, body: bytes) -> bytes:
         """Returns the request line and the headers."""
         authorization = f"Bearer {token}" if token else endpoint.authorization

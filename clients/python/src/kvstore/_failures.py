@@ -73,8 +73,14 @@ def unrelated_clusters_error() -> KvError:
 
 
 def backlog_error() -> KvError:
-    detail = "The write was not sent, because too many earlier writes of this client are waiting. Start fewer at once."
+    detail = "The call was not sent, because too many earlier calls of this client are waiting. Start fewer at once."
     return KvError("RESOURCE_EXHAUSTED", detail)
+
+
+def is_throttling(error: KvError) -> bool:
+    """Whether a node has refused an attempt because it receives too many, so that fewer attempts would help."""
+    is_refusal = error.code == "RESOURCE_EXHAUSTED" and error.retry_after > 0 and not error.outcome_unknown
+    return is_refusal and error.reason not in ("DISK_FULL", "MEMORY_FULL", "LEASE_TABLE_FULL") and not error.index
 
 
 def foreign_response_error(response: Reply, *, may_write: bool) -> KvError:

@@ -16,6 +16,7 @@ from ._pool import Connection, Pool
 if TYPE_CHECKING:
     from ._batcher import Batcher
     from ._key_order import KeyOrder
+    from ._retry_budget import RetryBudget
     from ._write_limiter import WriteLimiter
 
 T = TypeVar("T")
@@ -48,6 +49,8 @@ class Runtime(ABC):
     """Held while a new client chooses its cluster, which can include a sign-in under `mutex`."""
     write_limiter: "WriteLimiter | None" = None
     """The blocking client has none, because its number of threads limits its writes in flight."""
+    retry_budget: "RetryBudget | None" = None
+    """The blocking client has none, because its number of threads limits its retries."""
     batcher: "Batcher | None" = None
     """The blocking client has none, because each of its calls has a thread and a connection of its own."""
     key_order: "KeyOrder | None" = None

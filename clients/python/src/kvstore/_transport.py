@@ -19,6 +19,7 @@ from ._failures import (
     CLOSED_AFTER_HANDSHAKE,
     backlog_error,
     foreign_response_error,
+    is_throttling,
     network_error,
     response_error,
     successor_error,
@@ -184,8 +185,18 @@ class Transport:
         attempts = Attempts()
         takeovers = self.takeovers if call.takeovers is None else call.takeovers
         was_sent = False
+        budget = process.runtime.retry_budget if call.is_new_work(self.keyspace) else None
+        throttled: KvError | None = None
         while True:
-            endpoint = leader = token = None
+            # The budget does not delay a call that rides out a failover, or that must learn its outcome.
+            if budget and was_sent and (not throttled or attempts.may_have_applied):
+                budget = None
+            if budget and not budget.try_enter():
+                seconds = _clock.until(deadline - timeout * (1 - _QUEUED_SHARE))
+                if not await budget.wait(process.runtime.signal(), seconds):
+                    raise throttled or backlog_error()
+            may_share = not was_sent or throttled is not None
+            endpoint = leader = token = throttled = None
             try:
                 if self.settings.signs_in and call.path != "tokens":
                     token = self._current_token or await self._sign_in(call, deadline)
@@ -201,8 +212,8 @@ class Transport:
                 if not was_sent and (known := process.leaders.route(call, self.keyspace)) and known is not endpoint:
                     endpoint = leader = known
                     limit = _clock.after(min(self.settings.attempt_timeout, _clock.until(deadline)) * _LEADER_SHARE)
-                # Retries travel alone, because the batch may have caused the failure.
-                batches, was_sent = None if was_sent else self._batches, True
+                # Unless it was throttled, a retry travels alone, because the batch may have caused the failure.
+                batches, was_sent = self._batches if may_share else None, True
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
                     span.set_attributes(address)
@@ -210,9 +221,10 @@ class Transport:
                 outcome = await self._attempt(process, call, body, token, endpoint, attempts.patience, limit, batches)
                 if not isinstance(outcome, Refused):
                     return outcome
-                attempts.may_have_applied = outcome.may_have_run and call.may_write
+                attempts.may_have_applied |= outcome.may_have_run and call.may_write
                 continue
             except KvError as error:
+                throttled = error if is_throttling(error) else None
                 if leader and not is_verdict(error):
                     process.avoid_leader(leader, error)
                     # Unless it is throttled, the call starts again at once, and a write keeps its slot.
@@ -237,8 +249,12 @@ class Transport:
                 delay = min(required, call.delay_max) + backoff(attempts.failures)
                 if _clock.after(delay) >= deadline or (call.is_wanted and not call.is_wanted()):
                     raise
+            finally:
+                if budget:
+                    budget.leave(throttled.retry_after if throttled else 0)
             attempts.failures += 1
-            if call.on_retry:
+            # A throttled write keeps its turn, because another write would only add to the load.
+            if call.on_retry and not throttled:
                 call.on_retry()
             await process.runtime.sleep(delay)
 

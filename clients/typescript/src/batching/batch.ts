@@ -1,7 +1,7 @@
 import type { ByteStream, Cancel, HttpRequest, Reply, Sender } from "../connector.js";
 import type { Endpoint } from "../endpoints.js";
 import type { KvError } from "../error.js";
-import { isUnsent, nodeError } from "../failures.js";
+import { isThrottling, isUnsent, nodeError } from "../failures.js";
 import { startTimer } from "../time.js";
 import {
   batchBytesMax, encodeItems, FrameReader, itemsMax, mediaType, sharedHeaders, type Frame, type Item,
@@ -109,6 +109,12 @@ export class Batch {
 
     stream?.cancel();
     const refusal = nodeRefusalOf(reply);
+    if (refusal && isThrottling(refusal)) {
+      // Sending the calls singly would multiply the node's load, so each waits as if it had been refused itself.
+      for (const member of this.#waiting) if (this.#waiting.delete(member)) member.onReply(reply);
+      return;
+    }
+
     const canPass = refusal && (refusal.isTransient || refusal.status === 401);
     if (!canPass) this.#suspension.start();
     this.#failAll(new BatchRefusal(refusal?.outcomeUnknown ?? true));
