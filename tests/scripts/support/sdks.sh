@@ -74,7 +74,8 @@ start_cluster() { "$kvctl" local up "$@" >>kvctl.log 2>&1 || run_kvctl local up 
 start_clusters() {
   export KVSTORE_WalSegmentMebibytes=8
   export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
-  start_cluster --secure --nodes "${SECURE_NODES:-3}" --base-port "$base_port"
+  # The scenarios of overload.py create this user, whose rate limit refuses calls as an overloaded node does.
+  KVSTORE_SharesOfUsers=throttled=0/64KiB start_cluster --secure --nodes "${SECURE_NODES:-3}" --base-port "$base_port"
   start_cluster --directory ../plain/.kvstore --base-port "$plain_port"
 
   head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
