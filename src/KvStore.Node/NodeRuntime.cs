@@ -240,7 +240,8 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
                 Isolation = Isolation, LockWaits = LockWaits, PromiseLimit = promiseLimit,
-                CpuUsage = () => new(services.CpuTimePerCore(), services.GarbageCollectionTime(), services.Cores),
+                CpuUsage = () => new(services.CpuTimePerCore(), services.GarbageCollectionTime(),
+                    services.Cores.Processors, Health.Status.Measures.Cores),
                 Health = Health, IndexToRelease = WalWriter.IndexToRelease,
                 CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
                     new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),

@@ -13,7 +13,7 @@ internal sealed class NodeHealth(NodeId self, PeerReports peers, Func<ClusterMap
     /// <summary>A node reports a sync to its peers as soon as it has lasted this long.</summary>
     public static readonly TimeSpan LongSync = TimeSpan.FromMilliseconds(250);
 
-    private volatile HealthStatus _status = new(Ailment.None, default);
+    private volatile HealthStatus _status = new(Ailment.None, new(Sync: null, TimeSpan.Zero));
     private volatile bool _isEvicted;
     private long _stallAllowance, _evictions;
 

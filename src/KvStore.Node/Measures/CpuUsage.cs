@@ -3,8 +3,9 @@ namespace KvStore.Node.Measures;
 /// <summary>A reading of the CPU time of a node's process.</summary>
 /// <param name="PerCore">The total CPU time, divided by the number of processors.</param>
 /// <param name="Paused">The total time for which the garbage collector has paused the process.</param>
-/// <param name="Cores">The processors of the process.</param>
-internal readonly record struct CpuUsage(TimeSpan PerCore, TimeSpan Paused, CoreCounts Cores)
+/// <param name="Processors">The processors of the process. The runtime rounds a CPU quota up.</param>
+/// <param name="OwnCores">The cores that it can keep busy, which a CPU quota can make a fraction.</param>
+internal readonly record struct CpuUsage(TimeSpan PerCore, TimeSpan Paused, int Processors, double OwnCores)
 {
     /// <summary>Returns for how long since an earlier reading the node had no CPU capacity to spare.</summary>
     /// <remarks>
@@ -16,8 +17,9 @@ internal readonly record struct CpuUsage(TimeSpan PerCore, TimeSpan Paused, Core
     public TimeSpan BusySince(CpuUsage earlier, int nodesOnMachine)
     {
         var paused = Paused - earlier.Paused;
-        var workPerCore = PerCore - earlier.PerCore - paused / Cores.Processors;
-        var processorsPerOwnCore = Math.Max(nodesOnMachine, (double)Cores.Processors / Cores.Usable);
+        var collecting = paused * Math.Min(1, OwnCores);
+        var workPerCore = PerCore - earlier.PerCore - collecting / Processors;
+        var processorsPerOwnCore = Math.Max(nodesOnMachine, Processors / OwnCores);
         return workPerCore > TimeSpan.Zero ? paused + workPerCore * processorsPerOwnCore : paused;
     }
 }

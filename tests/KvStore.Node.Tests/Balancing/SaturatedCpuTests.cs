@@ -39,9 +39,10 @@ public sealed class SaturatedCpuTests
     /// <summary>A part of each request's CPU time is spent in collections, which stop all other cores.</summary>
     [Theory]
     [InlineData(2, 2, 1.0, true), InlineData(32, 32, 1.0, true), InlineData(384, 384, 1.0, true)]
+    [InlineData(1, 1, 1.0, true, 0.25), InlineData(1, 1, 0.3, false, 0.25)]
     [InlineData(64, 2, 1.0, true), InlineData(64, 64, 0.3, false), InlineData(64, 2, 0.3, false)]
     public void Saturating_reads_cause_a_split_with_any_number_of_CPUs(int processors, int usable, double load,
-        bool splits)
+        bool splits, double? quota = null)
     {
         using var world = new VirtualCluster(1, 3)
         {
@@ -54,12 +55,13 @@ public sealed class SaturatedCpuTests
         foreach (var node in world.Nodes)
         {
             node.Cores = new(processors, usable);
+            node.CpuQuota = quota;
             node.Start();
         }
         world.WaitUntilReady();
         var random = new Random(processors);
         var collectedShare = 0.04 + 0.06 * random.NextDouble();
-        var cpuPerStep = load * Step / (collectedShare + (1 - collectedShare) / usable);
+        var cpuPerStep = load * Step * (quota ?? 1 / (collectedShare + (1 - collectedShare) / usable));
 
         for (var i = 0; i < 100 && world.Map.HandOffs.Count + world.Map.EndedHandOffs.Count == 0; i++)
         {
