@@ -19,8 +19,8 @@ public sealed class LayerTests
     [
         ["Configuration", "Connections", "Encryption", "Identity", "Logging", "Peers", "Platform", "Regions", "Stalls",
             "Time", "Tls", "Workers", "ServerLogMessages.cs"],
-        ["Access", "Accounts", "Audit", "Batches", "Forwarding", "Issuers", "Memory", "Methods", "Pipeline",
-            "RateLimits", "Requests", "Telemetry"],
+        ["Access", "Accounts", "Audit", "Batches", "Forwarding", "Issuers", "Memory", "Methods", "Overload",
+            "Pipeline", "RateLimits", "Requests", "Telemetry"],
         ["Backups", "Diagnostics", "Etcd", "Guards", "Indexes", "Keys", "Keyspaces", "Leases", "Locks", "Membership",
             "Metrics", "Migration", "Ranges", "Session", "UserManagement", "Watches"],
         ["EtcdGateway", "Frames", "Grpc", "Health", "Http", "Salvage", "WebConsole"],

@@ -19,6 +19,7 @@ using KvStore.Server.Membership;
 using KvStore.Server.Memory;
 using KvStore.Server.Methods;
 using KvStore.Server.Metrics;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
@@ -47,9 +48,9 @@ internal sealed class ClientApi : IDisposable
     /// <param name="reports">The services that report on this node.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public ClientApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        OperationCounts operations, CallRecorder calls, (MonitoringService, DiagnosticsService)? reports,
-        DiskSpace disk, ITimeSource time, CancellationToken stopping, NodeEncryption? encryption = null,
-        ILogger? schedulerLog = null)
+        AdmissionController admission, OperationCounts operations, CallRecorder calls,
+        (MonitoringService, DiagnosticsService)? reports, DiskSpace disk, ITimeSource time, CancellationToken stopping,
+        NodeEncryption? encryption = null, ILogger? schedulerLog = null)
     {
         (_options, _access, _failures) = (options, access, node.RequestFailures);
         var keyspaces = new KeyspaceNames(node);
@@ -70,12 +71,14 @@ internal sealed class ClientApi : IDisposable
             new StreamShutdown(stopping),
             new LowMemoryCallLimiter(node.Memory, node.MemoryPlan.CallsWhenFull),
             new CountedCalls(node.Memory),
+            // Its pauses must not count as running work.
+            new BulkCalls(new BulkThrottle(node.Admission, time, Ambient.Delay)),
+            new AdmissionStage(admission),
             new TracedCalls(keyspaces, operations),
             new DeadlineStage(router.Timers),
             new BudgetedResponses(_budget),
             _etcd.WatchAuthentication,
             access.Calls,
-            new BulkCalls(new BulkThrottle(node.Admission, time, Ambient.Delay)),
             new AbandonedChanges(Ambient.Delay),
             new DenialStage(node, ranges, ApiKind.Native),
             new ForwardingStage(node, router, _etcd.Relay));
@@ -88,7 +91,7 @@ internal sealed class ClientApi : IDisposable
         var timeouts = options.ToNodeOptions();
         _watches = new WatchService(node.Watches, ranges, timeouts.WatchBookmarkInterval, access.ForWatches, router);
         var sessions = new SessionService(node, ranges, kv, limits, keyspaces, new SessionCounts(operations, calls),
-            access.Gate, time);
+            access.Gate, admission, time);
         var reflection = new Reflection();
         Services = new ServiceTable(Pipeline);
         Services.Add(NativeMethodTable.Kv, (kv, sessions));
@@ -117,7 +120,7 @@ internal sealed class ClientApi : IDisposable
         _etcd.AddServices(Services, router, calls, time);
         _http = new HttpBackend(Nested,
             new RequestClients(node, () => cluster.DescribeMap(authority: null), schedulerLog),
-            access.Gate, access.Running, ranges, stopping);
+            access.Gate, access.Running, ranges, admission, stopping);
     }
 
     public RequestPipeline Pipeline { get; }

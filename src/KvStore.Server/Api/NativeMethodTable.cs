@@ -55,7 +55,7 @@ internal static class NativeMethodTable
             new(s => s.Kv.WriteInOrder, Writes, OnKeys, Short, KeyResults, Routed)
                 { EffectOfId = Id<V1.WriteInOrderRequest>(OrderedWrites.FirstIdOf) },
             new(s => s.Kv.Snapshot, Reads, OnRevisions, Short, KeyData, Receiver),
-            new(s => s.Kv.HoldSnapshot, Idempotent, OnRevisions, Short, KeyData, Receiver),
+            new(s => s.Kv.HoldSnapshot, Idempotent, OnRevisions, Short, KeyData, Receiver) { ContinuesWork = true },
             new(s => s.Kv.ReserveKeys, Writes, OnKeys, Short, KeyData, Receiver),
             new(s => s.Kv.TakeTurn, Idempotent, OnKeys, Unlimited, KeyData, Routed),
             new(s => s.Kv.Scan, Reads, OnKeys, Short, KeyData, Routed),

@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Shared.Versions;
 
@@ -12,9 +13,10 @@ namespace KvStore.Server.Http;
 /// <param name="Gate">The access control.</param>
 /// <param name="Running">Checks running requests again when users change.</param>
 /// <param name="Ranges">Supplies the cluster map.</param>
+/// <param name="Admission">Admits batches.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
 internal sealed record HttpBackend(NestedCalls Nested, RequestClients Clients, AccessGate Gate, RunningCalls Running,
-    RangeResolver Ranges, CancellationToken Stopping)
+    RangeResolver Ranges, AdmissionController Admission, CancellationToken Stopping)
 {
     /// <summary>
     /// Returns the error that replaces SESSION_EXPIRED for a write with an idempotency key. A leader of an earlier

@@ -9,6 +9,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
 using KvStore.Shared.Versions;
@@ -62,6 +63,9 @@ internal sealed class HttpCall(RouteExchange exchange, RequestContext context, R
     /// <summary>Reads a JSON object, whatever the content type is, because <c>curl -d</c> declares a form.</summary>
     public async Task<T> ReadJsonAsync<T>(Func<JsonInput, T> read) =>
         JsonInput.Parse(await ReadBodyAsync().ConfigureAwait(false), new(Memory.Request), read);
+
+    /// <inheritdoc cref="AdmissionController.EnterAsync"/>
+    public ValueTask<AdmissionDecision> AdmitAsync(CallCost cost) => backend.Admission.EnterAsync(context, cost);
 
     /// <summary>Calls the native method that has these messages.</summary>
     public Task<TResponse> CallAsync<TRequest, TResponse>(TRequest request)

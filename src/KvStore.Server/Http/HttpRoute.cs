@@ -16,6 +16,9 @@ internal sealed record HttpRoute(string Method, string Template, Func<HttpCall, 
     /// <summary>Whether a request may be an item of a batch.</summary>
     public bool IsBatchable { get; init; }
 
+    /// <inheritdoc cref="ApiMethod.ContinuesWork"/>
+    public bool ContinuesWork { get; init; }
+
     public string Name => $"{Method} {RequestTarget.Root}{Template}";
 
     public string[] Segments { get; } = Template.Split('/');
@@ -37,6 +40,6 @@ internal sealed record HttpRoute(string Method, string Template, Func<HttpCall, 
     public ApiMethod Describe() => ApiMethod.Route(ApiKind.Http, Name, Effect,
         IsStream || Memory == MemoryClass.LockWait ? TimeLimit.Unlimited : TimeLimit, Memory) with
     {
-        IsPublic = IsPublic, IsStream = IsStream,
+        IsPublic = IsPublic, IsStream = IsStream, ContinuesWork = ContinuesWork,
     };
 }

@@ -26,6 +26,9 @@ internal record ApiMethod(string Name, CallEffect Effect, AccessRule Access, Tim
     /// <summary>Whether small calls are forwarded in peer frames instead of by gRPC.</summary>
     public bool InFrames { get; init; }
 
+    /// <summary>Whether a call renews or finishes earlier work, so that an overload must not delay it.</summary>
+    public bool ContinuesWork { get; init; }
+
     public BulkLoad Bulk { get; init; }
 
     /// <summary>Whether the handler of a stream closes it when the server stops.</summary>

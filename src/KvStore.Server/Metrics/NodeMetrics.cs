@@ -138,6 +138,8 @@ internal sealed class NodeMetrics : IDisposable
 
     public void DescribeProblems(VitalsMeter vitals) => ProblemMetrics.Describe(_meter, _node.Id, vitals);
 
+    public void DescribeOverload(Overload.AdmissionController admission) => OverloadMetrics.Describe(_meter, admission);
+
     public void DescribeStalls(StallMonitor stalls)
     {
         Counters("kvstore_stalls_total", stalls.MeasureCounts,

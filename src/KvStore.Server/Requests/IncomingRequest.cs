@@ -51,6 +51,9 @@ internal abstract class IncomingRequest
 
     public bool IsForwarded => Header(ForwardedHeader) is not null;
 
+    /// <summary>Whether the request is part of a batch that has passed the admission control.</summary>
+    public virtual bool IsAdmitted => false;
+
     /// <summary>Cancelled when the client gives up or disconnects.</summary>
     public abstract CancellationToken Aborted { get; }
 

@@ -11,6 +11,7 @@ using KvStore.Server.Batches;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Keys;
 using KvStore.Server.Memory;
+using KvStore.Server.Overload;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Ranges;
@@ -34,9 +35,10 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     /// Posts a result for each operation of the batch. After a failure, all remaining operations receive that error.
     /// </summary>
     public async Task AnswerAsync(ReadOnlyMemory<byte> batch, BatchHeader header, BatchTelemetry telemetry,
-        SessionOutput output, CancellationToken cancellationToken)
+        SessionOutput output, Permit permit, CancellationToken cancellationToken)
     {
         var answered = 0;
+        var outcome = WorkOutcome.Served;
         RecordedCall? recorded = null;
         // This reservation covers the memory of each large result until the result is queued in the output, which then
         // counts it.
@@ -46,7 +48,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             var range = ranges.Find(header.Range, header.Epoch);
             if (!Plain(batch.Span, header))
             {
-                await OneByOneAsync(Batch.Parser.ParseFrom(batch.Span), range, telemetry, output, memory,
+                await OneByOneAsync(Batch.Parser.ParseFrom(batch.Span), range, telemetry, output, memory, permit,
                     cancellationToken).ConfigureAwait(false);
                 return;
             }
@@ -74,6 +76,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 }
                 if (!isRead)
                 {
+                    permit.Release(WorkOutcome.Unmeasured);
                     await output.RoomAsync(cancellationToken).ConfigureAwait(false);
                     continue;
                 }
@@ -81,6 +84,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 if (piece.Bytes is var bytes && !memory.TryHold(bytes))
                 {
                     piece.Discard();
+                    permit.Release(WorkOutcome.Unmeasured);
                     await memory.HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
                     continue;
                 }
@@ -99,6 +103,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         }
         catch (Exception e)
         {
+            outcome = WorkOutcome.Unmeasured;
             var error = ErrorOf(e);
             recorded?.Error = error.Code;
             output.Refuse(header, answered, error, telemetry);
@@ -106,6 +111,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         finally
         {
             memory.Release();
+            permit.Release(outcome);
         }
         try
         {
@@ -163,7 +169,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
-        SessionOutput output, Reservation memory, CancellationToken cancellationToken)
+        SessionOutput output, Reservation memory, Permit permit, CancellationToken cancellationToken)
     {
         // First send the responses that were delayed for batching, because a scan can occupy this thread for a long
         // time.
@@ -186,7 +192,11 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                     buffer = new ResultBuffer(SessionOutput.PieceBytesMax);
                 }
 
-                if (!output.HasRoom) await output.RoomAsync(cancellationToken).ConfigureAwait(false);
+                if (!output.HasRoom)
+                {
+                    permit.Release(WorkOutcome.Unmeasured);
+                    await output.RoomAsync(cancellationToken).ConfigureAwait(false);
+                }
                 await AnswerAsync(operation, batch.TimeoutMs, range, result, recorded, memory, cancellationToken)
                     .ConfigureAwait(false);
             }

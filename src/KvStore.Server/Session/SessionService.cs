@@ -11,11 +11,14 @@ using KvStore.Server.Batches;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Guards;
 using KvStore.Server.Keys;
+using KvStore.Server.Overload;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Workers;
 using KvStore.Shared.Wire;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Session;
@@ -25,7 +28,7 @@ namespace KvStore.Server.Session;
 /// write batch go into the log unchanged.
 /// </summary>
 internal sealed class SessionService(KvNode node, RangeResolver ranges, KvService service, RequestLimits limits,
-    KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, ITimeSource time)
+    KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, AdmissionController controller, ITimeSource time)
 {
     private readonly Node.Keyspaces.SpaceAlarms _space = node.SpaceAlarms;
 
@@ -57,6 +60,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
+        var admission = new BatchAdmission(controller, context, time);
         var throttle = output.IsBulk ? new BulkThrottle(node.Admission, time, Ambient.Delay) : null;
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
         {
@@ -65,13 +69,16 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 var request = requests.Current.Bytes;
                 var traces = OperationTelemetry.IsOn ? SessionTraces.Read(request) : null;
                 access.BeginRequest();
+                admission.BeginRequest();
                 for (var place = 0; place < request.Length;)
                 {
                     if (!output.HasRoom) await output.RoomAsync(context.CancellationToken).ConfigureAwait(false);
                     if (access.AwaitsUsers) await access.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
+                    if (admission.IsWaiting) await admission.WaitAsync().ConfigureAwait(false);
                     using (InlineWorkerExecution.Collect())
                     using (output.Hold())
-                        place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
+                        place = Handle(request, place, traces, reads, access, admission, output,
+                            context.CancellationToken);
                 }
                 if (throttle is not null)
                     await throttle.PauseAfterAsync(request.Length, context.CancellationToken).ConfigureAwait(false);
@@ -86,12 +93,13 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     }
 
     /// <summary>
-    /// Handles batches until the response queue is full or authorization must wait for a refresh of the users.
+    /// Handles batches until the response queue is full, or a batch must wait for its admission or for a refresh of the
+    /// users.
     /// </summary>
     /// <param name="traces">The callers' trace contexts, or null if telemetry has no listener.</param>
     /// <returns>The offset of the next batch, or the length of the request if all batches were handled.</returns>
     private int Handle(byte[] request, int from, SessionTraces? traces, SessionReads reads, BatchAccess access,
-        SessionOutput output, CancellationToken cancellationToken)
+        BatchAdmission admission, SessionOutput output, CancellationToken cancellationToken)
     {
         var reader = new WireReader(request.AsSpan(from));
         for (var at = 0; output.HasRoom && reader.TryReadTag(out var tag); at = reader.Position)
@@ -107,16 +115,29 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             ReadOnlyMemory<byte> batch = request.AsMemory(start, bytes.Length);
             var header = BatchHeader.Read(batch.Span);
             if (header.Count == 0) continue;
+            if (admission.TryDecide(batch.Span, header) is not var (permit, refusal)) return from + at;
             try
             {
-                if (!gate.IsOn || Admit(ref batch, ref header, traces, access, output))
-                    Start(batch, header, traces, reads, output, cancellationToken);
-                else if (access.AwaitsUsers) return from + at;
+                if (permit is null)
+                {
+                    Refuse(header, refusal!, BatchTelemetry.Begin(counts, header, time.Now, traces, keyspaces), output);
+                }
+                else if (!gate.IsOn || Admit(ref batch, ref header, traces, access, output))
+                {
+                    var admitted = new AdmittedBatch(permit, admission.DeadlineOf(header));
+                    Start(batch, header, admitted, traces, reads, output, cancellationToken);
+                }
+                else
+                {
+                    permit.Release(WorkOutcome.Unmeasured);
+                    if (access.AwaitsUsers) return from + at;
+                }
             }
             catch (Exception e) when (e is not InvalidDataException && RequestFailures.IsConfined(e))
             {
                 // Only this batch fails, because the stream carries the calls of a whole client. A batch that was split
                 // may have been proposed in part.
+                permit?.Release(WorkOutcome.Unmeasured);
                 var error = SessionReads.ErrorOf(e) with { OutcomeUnknown = header.HasWrites };
                 output.Opened();
                 output.Refuse(header.Ids.AsSpan(0, header.Count), error);
@@ -131,27 +152,26 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     /// Starts to serve an admitted batch. Each response is opened directly before the call that completes it, so that
     /// an exception leaves none pending.
     /// </summary>
-    private void Start(ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces, SessionReads reads,
-        SessionOutput output, CancellationToken cancellationToken)
+    private void Start(ReadOnlyMemory<byte> batch, in BatchHeader header, AdmittedBatch admitted, SessionTraces? traces,
+        SessionReads reads, SessionOutput output, CancellationToken cancellationToken)
     {
-        if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output)) return;
-        if (!header.HasReads && Split(batch.Span, header) is { } parts)
+        if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output))
         {
-            foreach (var part in parts) WritePart(part, traces, output);
+            admitted.Permit.Release(WorkOutcome.Unmeasured);
             return;
         }
-        var now = time.Now;
-        var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
-        if (header is { HasWrites: true, HasReads: true })
-            Refuse(header,
-                new NodeError(NodeErrorCode.InvalidArgument,
-                    "batch: writes and reads cannot be mixed; send them in separate batches"),
-                telemetry, output);
-        else if (header.HasWrites) Write(batch, header, now, telemetry, output);
+        if (!header.HasReads && Split(batch.Span, header) is { } parts)
+        {
+            admitted.Permit.Divide(parts.Count);
+            foreach (var part in parts) WritePart(part, admitted, traces, output);
+            return;
+        }
+        var telemetry = BatchTelemetry.Begin(counts, header, time.Now, traces, keyspaces);
+        if (header.HasWrites) Write(batch, header, admitted, telemetry, output);
         else
         {
             output.Opened();
-            _ = reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);
+            _ = reads.AnswerAsync(batch, header, telemetry, output, admitted.Permit, cancellationToken);
         }
     }
 
@@ -205,46 +225,61 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         output.Refuse(header, first: 0, error, telemetry);
     }
 
-    private void WritePart(ReadOnlyMemory<byte> part, SessionTraces? traces, SessionOutput output)
+    private void WritePart(ReadOnlyMemory<byte> part, AdmittedBatch admitted, SessionTraces? traces,
+        SessionOutput output)
     {
-        var (header, now) = (BatchHeader.Read(part.Span), time.Now);
-        Write(part, header, now, BatchTelemetry.Begin(counts, header, now, traces, keyspaces), output);
+        var header = BatchHeader.Read(part.Span);
+        Write(part, header, admitted, BatchTelemetry.Begin(counts, header, time.Now, traces, keyspaces), output);
     }
 
-    private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,
+    private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, AdmittedBatch admitted,
         in BatchTelemetry telemetry, SessionOutput output)
     {
-        // While the memory budget is exceeded, refuse writes that can have large results. A result cannot wait for
-        // memory once the write is applied, and waiting here would delay the session's other batches.
-        if (output.Call.Budget is { IsOverdrawn: true } && header.Kinds.Take(header.Count)
-            .Any(static kind => kind is OperationKind.Transaction or OperationKind.CompareAndSwap))
-        {
-            Refuse(header, node.Memory.Error("clients have not read large results yet; try again later") with
-            {
-                RetryAfter = TimeSpan.FromMilliseconds(100),
-            }, telemetry, output);
-            return;
-        }
         var range = node.Map?.Find(new RangeId(header.Range));
-        if (limits.Check(batch, range, out var validated) is { } refusal)
+        if (Validate(batch, header, range, output, out var validated) is { } refusal)
         {
-            // If this node does not know the range yet, it may belong to a new etcd keyspace with higher limits. If the
-            // batch fits those limits, return an error that makes the caller retry.
-            Refuse(header, range is null && limits.SuitsEtcd(batch)
-                ? new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}")
-                : NodeError.Of(refusal), telemetry, output);
+            admitted.Permit.Release(WorkOutcome.Unmeasured);
+            Refuse(header, refusal, telemetry, output);
             return;
         }
 
-        var write = new SessionWrite(output, header.Ids, header.Kinds, telemetry, range)
+        var write = new SessionWrite(output, header.Ids, header.Kinds, telemetry, range, admitted.Permit)
         {
             Commands = header is { Count: 1, HasTransactions: true } && range is not null
                 ? CrossRangeMarker.Mark(validated, range) : validated,
             IsBulk = output.IsBulk,
             Origin = output.Origin,
-            Deadline = now + CallTimeLimit.Of(header.TimeoutMilliseconds),
+            Deadline = admitted.Deadline,
         };
         output.Opened();
         node.Writes.Propose(write);
     }
+
+    /// <summary>Returns why a batch with writes cannot be proposed, or null if it can.</summary>
+    private NodeError? Validate(ReadOnlyMemory<byte> batch, in BatchHeader header, RangeDescriptor? range,
+        SessionOutput output, out ValidatedCommands validated)
+    {
+        validated = default;
+        if (header.HasReads)
+            return new NodeError(NodeErrorCode.InvalidArgument,
+                "batch: writes and reads cannot be mixed; send them in separate batches");
+
+        // While the memory budget is exceeded, refuse writes that can have large results. A result cannot wait for
+        // memory once the write is applied, and waiting here would delay the session's other batches.
+        if (output.Call.Budget is { IsOverdrawn: true } && header.Kinds.Take(header.Count)
+            .Any(static kind => kind is OperationKind.Transaction or OperationKind.CompareAndSwap))
+            return node.Memory.Error("clients have not read large results yet; try again later") with
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(100),
+            };
+
+        if (limits.Check(batch, range, out validated) is not { } refusal) return null;
+        // If this node does not know the range yet, it may belong to a new etcd keyspace with higher limits. If the
+        // batch fits those limits, return an error that makes the caller retry.
+        return range is null && limits.SuitsEtcd(batch)
+            ? new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}")
+            : NodeError.Of(refusal);
+    }
+
+    private readonly record struct AdmittedBatch(Permit Permit, MonotonicTime Deadline);
 }

@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Protocol.Wire;
+using KvStore.Server.Overload;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;
@@ -9,7 +10,7 @@ namespace KvStore.Server.Session;
 
 /// <summary>A write batch of one session that has been proposed and is waiting for its outcome.</summary>
 internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationKind[] kinds, BatchTelemetry telemetry,
-    RangeDescriptor? range) : WriteBatch
+    RangeDescriptor? range, Permit permit) : WriteBatch
 {
     private ServedCall Call => telemetry.CallOf(0, Commands.Count, Origin, range);
 
@@ -17,12 +18,14 @@ internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationK
 
     public override void Failed(NodeError error)
     {
+        permit.Release(WorkOutcome.Unmeasured);
         Record(results: [], error.Code);
         output.Refuse(ids.AsSpan(0, Commands.Count), error);
     }
 
     internal override IResponseBuffer BufferResults(ReadOnlySpan<CommandResult> results)
     {
+        permit.Release(WorkOutcome.Served);
         Record(results, error: null);
         if (range is not null && AllLackSession(results))
             output.Refuse(ids.AsSpan(0, results.Length), CommandResponses.ForThisAttempt(

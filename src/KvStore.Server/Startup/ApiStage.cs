@@ -9,6 +9,7 @@ using KvStore.Server.Diagnostics.Top;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Health;
 using KvStore.Server.Metrics;
+using KvStore.Server.Overload;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
@@ -62,6 +63,8 @@ internal sealed class ApiStage : IAsyncDisposable
             var ranges = new RangeResolver(node);
             _access = _opened.Add(new NodeAccess(node, ranges, router, options, time, rateLimiter, audit,
                 environment.WallClock, ports.Tls, environment.Loggers));
+            Admission = _opened.Add(AdmissionController.For(node, time, router.Timers));
+            _metrics.DescribeOverload(Admission);
             var calls = new CallRecorder(instruments.Slow, time);
             var load =
                 _opened.Add(new LoadHistory(instruments.Operations, instruments.Workers, () => disk.Free(), time));
@@ -79,8 +82,8 @@ internal sealed class ApiStage : IAsyncDisposable
                 new SlowReports(node, instruments.Slow, instruments.Workers.SlowSyncs, instruments.Stalls,
                     _access.Gate, time));
             _web = ports.BuildClientHost(node, environment.Loggers, drainTimeout);
-            _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, instruments.Operations, calls,
-                (monitoring, diagnostics), disk, time, _web.Lifetime.ApplicationStopping, environment.Encryption,
+            _api = _opened.Add(new ClientApi(options, node, ranges, router, _access, Admission, instruments.Operations,
+                calls, (monitoring, diagnostics), disk, time, _web.Lifetime.ApplicationStopping, environment.Encryption,
                 environment.Loggers.CreateLogger("KvStore.Server.Http.Schedulers")));
             _api.MapTo(_web, _metrics.Reader);
             node.Forwarder.Start(_api.CreateFrameServer(time));
@@ -96,6 +99,8 @@ internal sealed class ApiStage : IAsyncDisposable
     public IServiceProvider WebServices => _web.Services;
 
     public ClientApi ClientApi => _api;
+
+    public AdmissionController Admission { get; }
 
     public Memory.MemoryBudget Budget => _api.Budget;
 

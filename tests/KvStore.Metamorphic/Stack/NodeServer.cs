@@ -7,6 +7,7 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Methods;
 using KvStore.Server.Metrics;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
@@ -39,7 +40,8 @@ internal sealed class NodeServer : IApiTransport, IDisposable
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time, Channels = channels };
         _access = new NodeAccess(node, ranges, _router, options, clock, new UserRateLimiter(clock), audit: null, time);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);
-        _api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
+        Admission = AdmissionController.For(node, clock, time);
+        _api = new ClientApi(options, node, ranges, _router, _access, Admission, new OperationCounts(),
             new CallRecorder(new SlowCalls(NullLogger.Instance), clock), reports: null, disk, clock,
             CancellationToken.None);
         // A seed must take the same course on every machine.
@@ -57,6 +59,8 @@ internal sealed class NodeServer : IApiTransport, IDisposable
     public CallInvoker Invoker { get; }
 
     public CancellationToken Stopped { get; }
+
+    public AdmissionController Admission { get; }
 
     /// <summary>Returns a handler whose requests reach the HTTP API in process.</summary>
     public HttpMessageHandler OpenHttp() => new MemoryHttpHandler(
@@ -88,6 +92,7 @@ internal sealed class NodeServer : IApiTransport, IDisposable
     {
         _stopped.Cancel();
         _api.Dispose();
+        Admission.Dispose();
         _access.Dispose();
         _router.Dispose();
     }

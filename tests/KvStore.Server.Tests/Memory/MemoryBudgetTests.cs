@@ -53,7 +53,7 @@ public sealed class MemoryBudgetTests : ITimeSource
         var http = new DefaultHttpContext();
         var request = HttpExchange.Of(http);
         request.Memory = new CallMemory(_budget, request, isGrpc: false);
-        var backend = new HttpBackend(null!, null!, null!, null!, null!, CancellationToken.None);
+        var backend = new HttpBackend(null!, null!, null!, null!, null!, null!, CancellationToken.None);
         using var call = new HttpCall(request, new RequestContext(request, FakeRequest.Route),
             new RequestTarget(RequestTarget.Root), backend, 0);
         var isSerialized = false;

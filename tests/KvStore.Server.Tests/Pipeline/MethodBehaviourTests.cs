@@ -12,6 +12,7 @@ using KvStore.Server.Grpc;
 using KvStore.Server.Guards;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.RateLimits;
 using KvStore.Server.Requests;
@@ -61,6 +62,7 @@ public sealed class MethodBehaviourTests : IDisposable
     {
         $"{method.FullName}:", If(method.IsStream, "stream"), If(method.AccessesKeys, "key-memory"),
         If(method.WaitsForLock, "lock-memory"), If(method.MayOverdraw, "overdraws"),
+        If(Concerns(new AdmissionStage(null!), method), "admission"),
     }.Concat(traits).OfType<string>());
 
     private static async Task<string?> TimeLimitOf(ApiMethod method)

@@ -51,6 +51,8 @@ internal sealed class BatchItem : RouteExchange
 
     public override long? BodyLength => _body.Length;
 
+    public override bool IsAdmitted => true;
+
     public override CancellationToken Aborted => _batch.Aborted;
 
     public override IPAddress? RemoteAddress => _batch.RemoteAddress;

@@ -1,6 +1,8 @@
 using KvStore.Server.Memory;
+using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
+using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Http.Batching;
 
@@ -22,15 +24,15 @@ internal sealed class RunningBatch(HttpApi api, HttpExchange batch, string keysp
     private long _unreleasedRequestBytes;
 
     /// <summary>Starts all items, which keep no reference to the request.</summary>
-    /// <exception cref="ProblemException">The batch is malformed, and no item has started.</exception>
-    public void Start(ReadOnlyMemory<byte> request)
+    public void Start(List<(ReadOnlyMemory<byte> Head, ReadOnlyMemory<byte> Body)> items, Permit permit)
     {
-        foreach (var (head, body) in BatchFormat.Split(request))
+        permit.Divide(items.Count);
+        foreach (var (head, body) in items)
         {
             var item = new BatchItem(_unreleasedItems, head.Span, body.Span, batch);
             _unreleasedItems++;
             _unreleasedRequestBytes += item.RequestBytes;
-            _ = RunAsync(item);
+            _ = RunAsync(item, permit);
         }
     }
 
@@ -71,7 +73,7 @@ internal sealed class RunningBatch(HttpApi api, HttpExchange batch, string keysp
         }
     }
 
-    private async Task RunAsync(BatchItem item)
+    private async Task RunAsync(BatchItem item, Permit permit)
     {
         try
         {
@@ -83,6 +85,9 @@ internal sealed class RunningBatch(HttpApi api, HttpExchange batch, string keysp
             batch.Abort();
             batch.Confine(e, "HTTP batch", mayWrite: true);
         }
+
+        var isServed = item.Status is < StatusCodes.Status400BadRequest or StatusCodes.Status404NotFound;
+        permit.Release(isServed ? WorkOutcome.Served : WorkOutcome.Unmeasured);
         _ready.Add(new ResponseFrame(item));
     }
 

@@ -1,5 +1,7 @@
 using KvStore.Node;
 using KvStore.Server.Http.Batching;
+using KvStore.Server.Memory;
+using KvStore.Server.Overload;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Http.Endpoints;
@@ -16,8 +18,10 @@ internal static class BatchEndpoints
         var batch = new RunningBatch(call.Api!, HttpExchange.Of(call.Http), call.Target.Keyspace);
         try
         {
-            batch.Start(await ReadAdmittedAsync(call).ConfigureAwait(false));
-            await batch.SendResponsesAsync().ConfigureAwait(false);
+            if (await TryStartAsync(call, batch).ConfigureAwait(false) is { } refusal)
+                Refuse(call, refusal);
+            else
+                await batch.SendResponsesAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -37,13 +41,32 @@ internal static class BatchEndpoints
             "the item names another keyspace than its batch; send one batch per keyspace");
     }
 
-    /// <summary>Checks the memory again, because many batches can be admitted before their bodies arrive.</summary>
-    private static async ValueTask<ReadOnlyMemory<byte>> ReadAdmittedAsync(HttpCall call)
+    /// <summary>Starts all items once the batch is admitted, or starts none and returns the refusal.</summary>
+    private static async ValueTask<NodeError?> TryStartAsync(HttpCall call, RunningBatch batch)
     {
         var body = await RequestBody.ReadAsync(call.Http, BatchFormat.BytesMax).ConfigureAwait(false);
         call.Memory.Request.Keep(body.Length);
-        RequireMemory(call, requestBytes: 0);
-        return body;
+        var items = BatchFormat.Split(body);
+
+        var (permit, refusal) = await call.AdmitAsync(CallCost.Of(items.Count, body.Length)).ConfigureAwait(false);
+        if (permit is null) return refusal;
+
+        // Many batches can pass the first check of the memory before their bodies arrive, or while they wait.
+        if (call.Memory.Budget is { IsOverdrawn: true } budget)
+        {
+            permit.Release(WorkOutcome.Unmeasured);
+            return NoRoom(budget);
+        }
+
+        batch.Start(items, permit);
+        return null;
+    }
+
+    /// <summary>An overloaded node refuses many batches, so it avoids the cost of an exception.</summary>
+    private static void Refuse(HttpCall call, NodeError refusal)
+    {
+        call.Exchange.Failures?.Returned.Add(refusal);
+        new Problem(refusal).Send(call.Exchange);
     }
 
     /// <summary>Ignoring the key would let a repeated batch apply its writes twice.</summary>
@@ -69,10 +92,12 @@ internal static class BatchEndpoints
     {
         if (call.Memory.Budget is not { } budget) return;
         var bytes = requestBytes <= BatchFormat.BytesMax ? requestBytes : 0; // A larger batch is refused for its size.
-        if (!budget.IsOverdrawn && call.Memory.Request.TryHold(bytes)) return;
-        throw new NodeException(budget.Pressure.Error("it has no room for a batch; send the requests singly") with
+        if (budget.IsOverdrawn || !call.Memory.Request.TryHold(bytes)) throw new NodeException(NoRoom(budget));
+    }
+
+    private static NodeError NoRoom(MemoryBudget budget) =>
+        budget.Pressure.Error("it has no room for a batch; send the requests singly") with
         {
             RetryAfter = TimeSpan.FromMilliseconds(100),
-        });
-    }
+        };
 }

@@ -1,0 +1,76 @@
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Batches;
+using KvStore.Server.Overload;
+using KvStore.Server.Requests;
+using KvStore.Shared.Wire;
+using KvStore.StateMachine.Entries;
+
+namespace KvStore.Server.Session;
+
+/// <summary>
+/// Passes the batches of one session through the <see cref="AdmissionController"/>. A batch is admitted or refused as a
+/// whole. While it waits, the session reads no further, so batches keep their order and flow control slows the client
+/// down. Not thread-safe.
+/// </summary>
+internal sealed class BatchAdmission(AdmissionController controller, RequestContext session, ITimeSource time)
+{
+    /// <summary>The operations of a batch share so much work that this many cost as much as one unary call.</summary>
+    private const int OperationsPerCall = 16, TransactionsPerCall = 4;
+
+    private const uint OperationTag = Batch.OperationsFieldNumber << 3 | WireReader.LengthDelimited;
+    private const uint TransactionTag = Operation.TransactionFieldNumber << 3 | WireReader.LengthDelimited;
+
+    private MonotonicTime _arrival;
+
+    /// <summary>The decision on the next batch, if that batch has had to wait.</summary>
+    private Task<AdmissionDecision>? _pending;
+
+    public bool IsWaiting => _pending is { IsCompleted: false };
+
+    public void BeginRequest() => _arrival = time.Now;
+
+    /// <summary>The time limit of a batch includes the waits of the earlier batches of its request.</summary>
+    public MonotonicTime DeadlineOf(in BatchHeader header) => _arrival + CallTimeLimit.Of(header.TimeoutMilliseconds);
+
+    /// <summary>Returns null if the caller must await <see cref="WaitAsync"/>, and then pass the batch again.</summary>
+    public AdmissionDecision? TryDecide(ReadOnlySpan<byte> batch, in BatchHeader header)
+    {
+        if (_pending is null)
+        {
+            var perCall = header.HasTransactions ? TransactionsPerCall : OperationsPerCall;
+            var cost = CallCost.Of(1 + (header.Count / perCall), batch.Length);
+            if (controller.TryEnter(cost) is { } permit) return new(permit, Refusal: null);
+            if (header.HasTransactions && HasCommitUnderWay(batch))
+                return new(controller.EnterUrgently(cost), Refusal: null);
+            _pending = controller.WaitAsync(WaitingCall.Of(session, cost, time.Now, DeadlineOf(header)));
+        }
+        if (!_pending.IsCompleted) return null;
+
+        var decision = _pending.Result;
+        _pending = null;
+        return decision;
+    }
+
+    public Task WaitAsync() => _pending ?? Task.CompletedTask;
+
+    /// <summary>Whether a transaction has a reservation or a turn, for whose release other transactions wait.</summary>
+    private static bool HasCommitUnderWay(ReadOnlySpan<byte> batch)
+    {
+        foreach (var operation in new RepeatedFieldEnumerator(batch, OperationTag))
+        {
+            foreach (var transaction in new RepeatedFieldEnumerator(operation, TransactionTag))
+            {
+                var reader = new WireReader(transaction);
+                while (reader.TryReadTag(out var tag))
+                {
+                    if (tag >> 3 is TransactionRequest.ReservationFieldNumber or TransactionRequest.TurnFieldNumber)
+                        return true;
+                    reader.Skip(tag);
+                }
+            }
+        }
+        return false;
+    }
+}
