@@ -80,6 +80,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has diagnosed {{ $labels.kind }}. Run kvctl doctor."
           runbook: docs/operating/monitoring.md#kvstorenodesick
+      - alert: KvStoreOverloaded
+        # The largest source can change, which would restart a "for" clause.
+        expr: |
+          kvstore_overload_source_ratio
+            and ignoring (user, client) (min_over_time(kvstore_overload_seconds[2m]) > 0)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, mostly by {{ with $labels.user }}{{ . }} at {{ end }}{{ $labels.client }}."
+          runbook: docs/operating/monitoring.md#kvstoreoverloaded
       - alert: KvStoreLinkFaulty
         expr: kvstore_problem{kind=~"cut_link|one_way_link|packet_loss|slow_links"} == 1
         for: 2m

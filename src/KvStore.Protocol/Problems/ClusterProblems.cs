@@ -29,6 +29,7 @@ internal static class ClusterProblems
         problems.AddRange(cluster.Reporting.SelectMany(NodeProblems.Find));
         foreach (var node in cluster.Reporting.Where(node => !node.Status!.Ready))
             AddNotReady(problems, node, cluster.Map);
+        problems.AddRange(LoadProblems.FindOverload(cluster) is { } overload ? [overload] : []);
         problems.AddRange(LoadProblems.FindBusyKey(cluster) is { } busy ? [busy]
             : !isImpaired && LoadProblems.FindContendedKey(cluster) is { } contended ? [contended] : []);
         problems.AddRange(LockProblems.Find(cluster));

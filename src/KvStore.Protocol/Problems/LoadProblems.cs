@@ -4,7 +4,7 @@ using static KvStore.Protocol.Problems.Phrases;
 
 namespace KvStore.Protocol.Problems;
 
-/// <summary>Finds stuck locks and hot keys. The busiest key of a quiet cluster is not a problem.</summary>
+/// <summary>Finds overloads, stuck locks and hot keys. The busiest key of a quiet cluster is no problem.</summary>
 internal static class LoadProblems
 {
     private const double OperationsMin = 5000, ShareMin = 0.5;
@@ -26,6 +26,25 @@ internal static class LoadProblems
             Remedy = "Restore the quorum and the network of its coordinator group, which the leader's log names.",
             Command = "kvctl slow",
         };
+
+    public static Problem? FindOverload(ClusterReport cluster)
+    {
+        var nodes = cluster.Reporting.Where(node => node.Max("overload_seconds") > 0).ToList();
+        if (nodes.Count == 0) return null;
+
+        var names = Capitalized(Named("node", nodes.Select(node => node.Id)));
+        var seconds = nodes.Max(node => node.Max("overload_seconds")) ?? 0;
+        var waiting = nodes.Sum(node => node.Max("admission_waiting_calls")) ?? 0;
+        return new(ProblemKind.Overloaded, $"{names} {(nodes.Count == 1 ? "is" : "are")} overloaded.")
+        {
+            Nodes = [.. nodes.Select(node => node.Id)],
+            Evidence = $"Calls were delayed or refused in {Number(seconds)} of the last 10 seconds, and "
+                + $"{Number(waiting)} are waiting now.{LargestSourceOf(nodes)}",
+            Effect = "The busiest clients wait or get RESOURCE_EXHAUSTED. Leases and locks are not affected.",
+            Remedy = "Slow that client down, set `ShareOperationsPerSecond`, or add CPUs or nodes.",
+            Command = "kvctl top --once",
+        };
+    }
 
     public static Problem? FindBusyKey(ClusterReport cluster)
     {
@@ -57,6 +76,20 @@ internal static class LoadProblems
                 Command = "kvctl top --once --sort lock-wait",
             }
             : null;
+
+    /// <summary>Returns a sentence, or nothing if the overload has ended between the readings of two gauges.</summary>
+    private static string LargestSourceOf(List<NodeReport> nodes)
+    {
+        var largest =
+            from node in nodes
+            from gauge in node.Series("overload_source_ratio")
+            orderby gauge.Value descending
+            let user = gauge.Labels["user"] is { Length: > 0 } name ? $"the user {name}" : "a client"
+            let address = gauge.Labels["client"] is { Length: > 0 } client ? client : "an unknown address"
+            select $" The largest source is {user} at {address}, with {Number(100 * gauge.Value)}% of that work on "
+                + $"node {node.Id}.";
+        return largest.FirstOrDefault("");
+    }
 
     private static (ulong Node, KeyRates Row)? Greatest(ClusterReport cluster,
         Func<TopResponse, IEnumerable<KeyRates>> rowsOf, Func<CallRates, double> measure) =>

@@ -48,6 +48,7 @@ internal sealed record Problem(ProblemKind Kind, string Summary)
         ProblemKind.CertificateExpiring => "KvStoreCertificateEnds",
         ProblemKind.TransactionStuck => "KvStoreTransactionStuck",
         ProblemKind.CallsFailing or ProblemKind.CallsThrottled or ProblemKind.LeaseTableFull => "KvStoreOperationsFail",
+        ProblemKind.Overloaded => "KvStoreOverloaded",
         ProblemKind.CallsSlow => "KvStoreOperationsSlow",
         ProblemKind.ReplicaBehind => "KvStoreReplicaBehind",
         ProblemKind.LeadersChanging => "KvStoreLeadersChange",

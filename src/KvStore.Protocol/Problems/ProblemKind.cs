@@ -49,6 +49,7 @@ internal enum ProblemKind
     KeyspaceClosed,
     ClusterReadOnly,
     AccessDenied,
+    Overloaded,
     CallsThrottled,
     CallsFailing,
     CallsSlow,

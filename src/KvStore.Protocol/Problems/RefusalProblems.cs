@@ -41,7 +41,8 @@ internal static class RefusalProblems
     [
         .. from refusal in Lasting(cluster)
            group refusal.Node by refusal.Kind into nodes
-           where nodes.Key != ProblemKind.CallsFailing && !known.Exists(problem => problem.Kind == nodes.Key)
+           where nodes.Key != ProblemKind.CallsFailing && !known.Exists(problem => problem.Kind == nodes.Key
+               || (problem.Kind, nodes.Key) is (ProblemKind.Overloaded, ProblemKind.CallsThrottled))
            select Describe(nodes.Key, EvidenceOf(cluster, nodes.Key)!) with { Nodes = [.. nodes.Distinct()] },
     ];
 

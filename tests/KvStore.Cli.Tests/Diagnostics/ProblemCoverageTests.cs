@@ -49,6 +49,7 @@ public sealed class ProblemCoverageTests
         ["NodeDown"] = (ProblemKind.NodeDown, s => s.Stop(3)),
         ["NotReady"] = (ProblemKind.NotReady, s => s.First.Status!.Ready = false),
         ["NodeSick"] = (ProblemKind.SlowDisk, s => s.First.Vitals!.SyncUs = 200_000),
+        ["Overloaded"] = (ProblemKind.Overloaded, s => s.Gauge("overload_seconds", 3)),
         ["LinkFaulty"] = (ProblemKind.SlowLinks, s => s.First.Vitals!.Ailment = NodeAilment.SlowLinks),
         ["ReplicaStopped"] = (ProblemKind.ReplicaStopped, s => s.First.Replica(1)!.StoppedReason = "corruption"),
         ["CorruptionFound"] = (ProblemKind.Corruption, s => s.Gauge("scrub_unrepaired", 1)),
@@ -115,6 +116,20 @@ public sealed class ProblemCoverageTests
     [InlineData(15, 11)]
     public void A_refusal_that_is_rare_or_over_is_no_problem(uint seconds, uint age) =>
         Assert.Empty(new Scene().Refuse(ErrorCode.Unavailable, ErrorReason.Other, seconds, age).Diagnose());
+
+    [Fact]
+    public void An_overload_names_its_largest_source_and_explains_the_refusals()
+    {
+        var scene = new Scene().Refuse(ErrorCode.ResourceExhausted, ErrorReason.Other)
+            .Gauge("overload_seconds", 10).Gauge("overload_source_ratio", 0.97);
+        scene.First.Gauges[^1].Labels.Add(new Dictionary<string, string> { ["user"] = "app", ["client"] = "10.0.0.5" });
+
+        var problem = Assert.Single(
+            ClusterProblems.Find(new ClusterReport(scene.Map, scene.Nodes, DateTimeOffset.UnixEpoch)));
+
+        Assert.Equal("Node 1 is overloaded.", problem.Summary);
+        Assert.Contains("the user app at 10.0.0.5, with 97%", problem.Evidence, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_failed_read_is_reported_unless_a_cause_explains_it()

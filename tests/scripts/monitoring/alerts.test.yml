@@ -32,6 +32,15 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [{ labels: '{alertname="KvStoreNodeSick"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [{ labels: '{alertname="KvStoreLinkFaulty"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [] }
+  - name: a node is overloaded briefly, and then for long
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_overload_seconds{instance="1"}', values: '0x2 3 0x2 10x4 0x5' }
+      - { series: 'kvstore_overload_source_ratio{instance="1",user="app",client="10.0.0.5"}', values: '_x3 1 stale _x2 1x4 stale' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [] }
+      - { expr: 'count by (alertname, user) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [{ labels: '{alertname="KvStoreOverloaded",user="app"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 14m, exp_samples: [] }
   - name: a request fails with an internal error
     interval: 15s
     input_series:
