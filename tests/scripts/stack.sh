@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the stack simulation, or one of its variants. CI runs fixed seeds. With "search", the script runs new seeds and
 # checks the coverage requirements.
-# usage: tests/scripts/stack.sh [search] [transactions | change-feed | doctor]
+# usage: tests/scripts/stack.sh [search] [transactions | change-feed | doctor | overload]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 cd "$root"
@@ -61,6 +61,7 @@ case $* in
   transactions) simulate transactions --from 200 --runs 10 ;;
   change-feed) simulate change-feed --from 0 --runs 1 ;;
   doctor) simulate doctor --from 0 --runs 1 ;;
+  overload) simulate overload --from 0 --runs 1 ;;
   search)
     simulate --from "$seed" --runs 20
     require_same_traces $((seed + 17)) 3
@@ -74,7 +75,9 @@ case $* in
     simulate transactions --old-version 8 --from "$seed" --runs 7
     ;;
   "search change-feed") simulate change-feed --from "$seed" --runs 4 ;;
+  # Consecutive seeds take turns at the three APIs.
+  "search overload") simulate overload --from "$seed" --runs 3 ;;
   # Consecutive seeds take turns at the kinds of NamedFaults, and the default number of seeds covers each kind.
   "search doctor") simulate doctor --from "$seed" ;;
-  *) echo "usage: $0 [search] [transactions | change-feed | doctor]" >&2; exit 64 ;;
+  *) echo "usage: $0 [search] [transactions | change-feed | doctor | overload]" >&2; exit 64 ;;
 esac

@@ -1,6 +1,7 @@
 using KvStore.Metamorphic.Stack;
 using KvStore.Metamorphic.WholeStack;
 using KvStore.Metamorphic.WholeStack.ChangeFeeds;
+using KvStore.Metamorphic.WholeStack.Overloads;
 using KvStore.Metamorphic.WholeStack.Transactions;
 using KvStore.Simulation.CommandLine;
 using KvStore.Simulation.DiskFaults;
@@ -60,6 +61,7 @@ internal static class PlantsCommand
             ["disks", .. var rest] => DisksCommand.RunnerOf(rest),
             ["metamorphic", .. var rest] => MetamorphicCommand.RunnerOf(rest),
             ["stack", "change-feed", .. var rest] => ChangeFeedCommand.RunnerOf(rest),
+            ["stack", "overload", .. var rest] => OverloadCommand.RunnerOf(rest),
             ["stack", "transactions", .. var rest] => TransactionsCommand.RunnerOf(rest),
             ["stack", .. var rest] => StackCommand.RunnerOf(rest),
             _ => SimulateCommand.RunnerOf(words),

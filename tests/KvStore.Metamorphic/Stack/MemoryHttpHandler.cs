@@ -20,6 +20,7 @@ internal sealed class MemoryHttpHandler(RequestDelegate serve) : HttpMessageHand
         (http.Request.Body, http.Request.ContentLength) = (new MemoryStream(body), body.Length);
         http.Response.Body = output;
         foreach (var (name, values) in request.Headers) http.Request.Headers[name] = values.ToArray();
+        http.Request.ContentType = request.Content?.Headers.ContentType?.ToString();
         await serve(http);
         await http.Response.BodyWriter.FlushAsync(cancellationToken);
         foreach (var completed in response.Completions) await completed();

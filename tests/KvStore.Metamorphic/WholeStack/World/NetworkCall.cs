@@ -60,6 +60,8 @@ internal sealed class NetworkCall : IncomingRequest
 
     public override CancellationToken Aborted => _aborted.Token;
 
+    public override string ConnectionId => _channel.Id;
+
     public override string? Header(string name) => _headers.GetValue(name);
 
     public override string? CallHeader(string name) => Header(name);

@@ -10,6 +10,7 @@ namespace KvStore.Metamorphic.WholeStack.World;
 internal sealed class NetworkChannel(StackWorld world, SimulatedProcess client, string url)
     : ChannelBase(url), IDisposable
 {
+    public string Id { get; } = $"channel {++world.ChannelCount}";
     public StackWorld World => world;
     public SimulatedProcess Client => client;
     public IConnectionObserver? Observer { get; init; }

@@ -38,6 +38,7 @@ internal sealed class StackWorld
     /// <summary>The name of the lasting fault, or null if the seed chooses it.</summary>
     public string? LastingFault { get; init; }
     public VirtualRandom Random { get; }
+    public int ChannelCount { get; set; }
     public VirtualClock Clock { get; }
     public Site Primary { get; }
     public IReadOnlyList<Site> Sites => _sites;
