@@ -14,7 +14,7 @@ internal sealed class Exports(StackWorld world, CatalogHistory history, IReadOnl
     {
         var (call, began, live) = (history.Now, world.Now, LiveKeyspaces());
         var revision = world.Primary.Core.NewestMap()?.Revision ?? 0;
-        var (exitCode, output, errors) = await RunAsync();
+        var (exitCode, output, errors) = await world.Primary.Excuses.DuringExportAsync(RunAsync);
         var outcome = $"kvctl export has exited with {exitCode} after {(world.Now - began).TotalSeconds:F3} s";
         world.Log(() => $"{outcome}: {errors}");
 

@@ -21,6 +21,8 @@ internal sealed class Excuses(StackWorld world, Site site)
 
     private readonly Disruptions _disruptions = new(site.Cluster);
     private readonly MissedRestarts _restarts = new();
+    private int _runningExports;
+    private TimeSpan? _lastExportEnd;
 
     private ClusterMap Map => site.Core.NewestMap()!;
 
@@ -39,6 +41,17 @@ internal sealed class Excuses(StackWorld world, Site site)
         var nodes = fault == Site.OverlappingFaults ? site.Cluster.Nodes : _disruptions.FindImpairedNodes();
         _disruptions.RecordFault($"the fault '{fault}'", nodes, map);
         if (site.Progress.Silenced is { } silenced) _disruptions.RecordFault($"the fault '{fault}'", silenced);
+    }
+
+    /// <summary>Runs an export, whose snapshot holds keep ranges from being merged.</summary>
+    public async Task<T> DuringExportAsync<T>(Func<Task<T>> export)
+    {
+        _runningExports++;
+        var result = await export();
+
+        _runningExports--;
+        _lastExportEnd = world.Now;
+        return result;
     }
 
     /// <summary>Returns whether the cause applies, and logs it if so.</summary>
@@ -102,6 +115,9 @@ internal sealed class Excuses(StackWorld world, Site site)
     {
         // A merge waits for the continuous backup, which is a client of all groups.
         if (error.Contains("has not saved all history", StringComparison.Ordinal)) return HadFault(needs: null, since);
+
+        var awaitsReader = error.Contains("an export or a backup is reading", StringComparison.Ordinal);
+        if (Because("an export has run", awaitsReader && (_runningExports > 0 || _lastExportEnd >= since))) return true;
 
         Update();
         var groups = Map.HandOffs.Concat(Map.EndedHandOffs)
