@@ -8,9 +8,11 @@ namespace KvStore.Server.Tests.EndToEnd;
 /// <summary>Every metric that a node describes, and that the manual therefore lists, can have a value.</summary>
 public sealed class MetricValuesTests
 {
-    /// <summary>These need TLS. OptionalTlsTests and FairShareTests check their values.</summary>
+    /// <summary>
+    /// These need TLS or an overload. OptionalTlsTests, FairShareTests and AdmissionControllerTests check their values.
+    /// </summary>
     private static readonly string[] CheckedElsewhere =
-        ["kvstore_plain_connections_total", "kvstore_share_refusals_total"];
+        ["kvstore_plain_connections_total", "kvstore_share_refusals_total", "kvstore_overload_source_ratio"];
 
     [Fact]
     public async Task Every_metric_has_a_series_on_a_cluster_in_use_or_on_a_standby()

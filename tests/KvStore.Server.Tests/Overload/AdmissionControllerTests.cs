@@ -1,4 +1,6 @@
+using System.Diagnostics.Metrics;
 using KvStore.Node;
+using KvStore.Server.Metrics;
 using KvStore.Server.Overload;
 
 namespace KvStore.Server.Tests.Overload;
@@ -115,6 +117,30 @@ public sealed class AdmissionControllerTests
 
         void SendAgainAndAgain(ModelClient client, int connection) =>
             node.Send(client, connection, ended: () => SendAgainAndAgain(client, connection));
+    }
+
+    [Fact]
+    public void A_metric_names_the_only_source_of_an_overload()
+    {
+        using var node = new ModelNode(capacity: 10_000);
+        var greedy = new ModelClient("greedy", 64, "10.0.0.2");
+        node.Repeat(() => Seconds(0.002), LoadTime, () => node.Send(greedy));
+        node.RunUntil(LoadTime);
+
+        using var meter = new Meter("overload");
+        using var listener = new MeterListener();
+        List<(double Share, object? Client)> sources = [];
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter == meter) listener.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<double>((_, share, tags, _) =>
+            sources.Add((share, tags.ToArray().Single(tag => tag.Key == "client").Value)));
+        listener.Start();
+        OverloadMetrics.Describe(meter, node.Controller);
+        listener.RecordObservableInstruments();
+
+        Assert.Equal((1.0, "10.0.0.2"), Assert.Single(sources));
     }
 
     private static TimeSpan Seconds(double count) => TimeSpan.FromSeconds(count);
