@@ -11,7 +11,7 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
     /// The TTL of the export's retention hold, which keeps the snapshot from being compacted. If the export is killed,
     /// the hold expires after this time.
     /// </summary>
-    private static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(1);
 
     /// <summary>Asks the nodes of a map for the cluster version.</summary>
     public Func<KvClusterMap, CancellationToken, Task<KvVersionSurvey>> SurveyVersion { get; init; } =

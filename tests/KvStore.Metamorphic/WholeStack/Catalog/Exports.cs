@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 using KvStore.Cli;
+using KvStore.Cli.Exchange;
 using KvStore.Metamorphic.WholeStack.Procedures;
 using KvStore.Metamorphic.WholeStack.World;
 
@@ -14,7 +15,12 @@ internal sealed class Exports(StackWorld world, CatalogHistory history, IReadOnl
     {
         var (call, began, live) = (history.Now, world.Now, LiveKeyspaces());
         var revision = world.Primary.Core.NewestMap()?.Revision ?? 0;
-        var (exitCode, output, errors) = await world.Primary.Excuses.DuringExportAsync(RunAsync);
+        var excuses = world.Primary.Excuses;
+
+        excuses.BeginExport();
+        var (exitCode, output, errors) = await RunAsync();
+        excuses.EndExport(holdsRemain: exitCode == ExitCode.Ok ? TimeSpan.Zero : ExportReader.HoldTimeToLive);
+
         var outcome = $"kvctl export has exited with {exitCode} after {(world.Now - began).TotalSeconds:F3} s";
         world.Log(() => $"{outcome}: {errors}");
 

@@ -22,7 +22,7 @@ internal sealed class Excuses(StackWorld world, Site site)
     private readonly Disruptions _disruptions = new(site.Cluster);
     private readonly MissedRestarts _restarts = new();
     private int _runningExports;
-    private TimeSpan? _lastExportEnd;
+    private TimeSpan _rangesHeldUntil = TimeSpan.MinValue;
 
     private ClusterMap Map => site.Core.NewestMap()!;
 
@@ -43,15 +43,14 @@ internal sealed class Excuses(StackWorld world, Site site)
         if (site.Progress.Silenced is { } silenced) _disruptions.RecordFault($"the fault '{fault}'", silenced);
     }
 
-    /// <summary>Runs an export, whose snapshot holds keep ranges from being merged.</summary>
-    public async Task<T> DuringExportAsync<T>(Func<Task<T>> export)
-    {
-        _runningExports++;
-        var result = await export();
+    /// <summary>Notes an export, whose snapshot holds keep ranges from being merged.</summary>
+    public void BeginExport() => _runningExports++;
 
+    /// <param name="holdsRemain">The time until the holds that the export has not released expire.</param>
+    public void EndExport(TimeSpan holdsRemain)
+    {
         _runningExports--;
-        _lastExportEnd = world.Now;
-        return result;
+        if (world.Now + holdsRemain > _rangesHeldUntil) _rangesHeldUntil = world.Now + holdsRemain;
     }
 
     /// <summary>Returns whether the cause applies, and logs it if so.</summary>
@@ -117,7 +116,8 @@ internal sealed class Excuses(StackWorld world, Site site)
         if (error.Contains("has not saved all history", StringComparison.Ordinal)) return HadFault(needs: null, since);
 
         var awaitsReader = error.Contains("an export or a backup is reading", StringComparison.Ordinal);
-        if (Because("an export has run", awaitsReader && (_runningExports > 0 || _lastExportEnd >= since))) return true;
+        var wasHeld = _runningExports > 0 || _rangesHeldUntil >= since;
+        if (Because("an export has held the ranges", awaitsReader && wasHeld)) return true;
 
         Update();
         var groups = Map.HandOffs.Concat(Map.EndedHandOffs)
