@@ -1,13 +1,14 @@
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from ._settings import Endpoint
-from ._wire import Json
+from ._wire import KEY_ENCODING, Json
 
 RELEASE = "0.10.0"
 USER_AGENT = f"kvstore-python/{RELEASE}"
+_PLAIN_KEY_QUERY = f"?{urlencode(KEY_ENCODING)}"
 
 
 @dataclass(slots=True)
@@ -78,9 +79,12 @@ class Call:
 
     def _target(self) -> str:
         target, separator = f"/v1/{self.path}", "?"
-        for name, value in self.query.items():
-            if value is not None:
-                target, separator = f"{target}{separator}{name}={_parameter(value)}", "&"
+        if self.query == KEY_ENCODING:
+            target += _PLAIN_KEY_QUERY
+        else:
+            for name, value in self.query.items():
+                if value is not None:
+                    target, separator = f"{target}{separator}{name}={_parameter(value)}", "&"
         if not target.isprintable():
             raise ValueError("The path of the request contains a control character.")
         return target

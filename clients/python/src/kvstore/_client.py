@@ -428,4 +428,6 @@ def _snapshot_query(snapshot: bool) -> Json:
 
 
 def _read_query(consistency: Consistency | None, max_staleness: float | None) -> Json:
+    if consistency is None and max_staleness is None:
+        return {}
     return {"consistency": consistency, "maxStalenessMs": milliseconds(max_staleness)}

@@ -42,8 +42,9 @@ def revision_of(response: Reply) -> int:
 
 
 async def get_entry(transport: Transport, key: Bytes, query: Json) -> Entry | None:
-    call = Call("get", "GET", key_path(transport, key), query=KEY_ENCODING | query)
-    if query.get("consistency") in (None, "linearizable", "quorum") and not query.get("revision"):
+    key = to_bytes(key)
+    call = Call("get", "GET", key_path(transport, key), None, KEY_ENCODING | query)
+    if not query or (query.get("consistency") in (None, "linearizable", "quorum") and not query.get("revision")):
         call.ordered_as = call.path
     try:
         response = await transport.send(call)
@@ -53,7 +54,7 @@ async def get_entry(transport: Transport, key: Bytes, query: Json) -> Entry | No
         raise
     headers = response.headers
     entry = Entry(
-        to_bytes(key),
+        key,
         response.content,
         revision_of(response),
         int(headers[b"kvstore-create-revision"]),

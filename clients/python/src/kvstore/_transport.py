@@ -135,15 +135,12 @@ class Transport:
         timeout = self.settings.timeout if call.timeout is None else min(call.timeout, self.settings.timeout)
         if call.is_write:
             timeout = min(timeout, _WRITE_TIMEOUT_MAX)
-        if call.ordered_as and (order := self.runtime.key_order):
-            send = partial(self._start, span=span) if span else self._start
-            return order.run(call.ordered_as, call, timeout, send, self._start)
-        return self._start(call, timeout, span)
+        start = self._queue if call.is_write else self._retry
+        if call.ordered_as and (order := self.process.runtime.key_order):
+            return order.run(call.ordered_as, call, timeout, partial(start, span=span) if span else start, self._queue)
+        return start(call, timeout, span)
 
-    def _start(self, call: Call, timeout: float, span: "Span | None" = None) -> Awaitable[Reply]:
-        return self._queue(call, timeout, span) if call.is_write else self._retry(call, timeout, span)
-
-    async def _queue(self, call: Call, timeout: float, span: "Span | None") -> Reply:
+    async def _queue(self, call: Call, timeout: float, span: "Span | None" = None) -> Reply:
         """Sends a write as soon as few enough others are in flight."""
         runtime = self.runtime
         if call.is_cleanup or not (limiter := runtime.write_limiter):
@@ -177,15 +174,16 @@ class Transport:
             if sequence < _SEQUENCE_MAX:
                 idle_keys.append((key, sequence))
 
-    async def _retry(self, call: Call, timeout: float, span: "Span | None") -> Reply:
+    async def _retry(self, call: Call, timeout: float, span: "Span | None" = None) -> Reply:
         body = dumps(call.body) if isinstance(call.body, dict) else call.body or b""
         process, deadline = self.process, _clock.after(call.wait + timeout)
-        if self._discovery.must_choose(process, call):
-            await self._discovery.choose_cluster(process, call, deadline - call.wait)
+        runtime, discovery = process.runtime, self._discovery
+        if discovery.must_choose(process, call):
+            await discovery.choose_cluster(process, call, deadline - call.wait)
         attempts = Attempts()
-        takeovers = self.takeovers if call.takeovers is None else call.takeovers
+        takeovers = discovery.takeovers if call.takeovers is None else call.takeovers
         was_sent = False
-        budget = process.runtime.retry_budget if call.is_new_work(self.keyspace) else None
+        budget = runtime.retry_budget if call.is_new_work(self.keyspace) else None
         throttled: KvError | None = None
         while True:
             # The budget does not delay a call that rides out a failover, or that must learn its outcome.
@@ -193,7 +191,7 @@ class Transport:
                 budget = None
             if budget and not budget.try_enter():
                 seconds = _clock.until(deadline - timeout * (1 - _QUEUED_SHARE))
-                if not await budget.wait(process.runtime.signal(), seconds):
+                if not await budget.wait(runtime.signal(), seconds):
                     raise throttled or backlog_error()
             may_share = not was_sent or throttled is not None
             endpoint = leader = token = throttled = None
@@ -203,11 +201,11 @@ class Transport:
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
                 if attempts.may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
-                self._discovery.mark(process, call)
-                if takeovers != self.takeovers:
+                discovery.mark(process, call)
+                if takeovers != discovery.takeovers:
                     if call.takeovers is not None or (attempts.may_have_applied and call.is_write):
                         raise successor_error()
-                    takeovers = self.takeovers
+                    takeovers = discovery.takeovers
                 endpoint, limit = call.endpoint or process.endpoint, deadline
                 if not was_sent and (known := process.leaders.route(call, self.keyspace)) and known is not endpoint:
                     endpoint = leader = known
@@ -218,7 +216,9 @@ class Transport:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
                     span.set_attributes(address)
                     span.add_event("attempt", address | {"kvstore.attempt": attempts.failures + 1})
-                outcome = await self._attempt(process, call, body, token, endpoint, attempts.patience, limit, batches)
+                outcome = await self._attempt(
+                    process, runtime, call, body, token, endpoint, attempts.patience, limit, batches
+                )
                 if not isinstance(outcome, Refused):
                     return outcome
                 attempts.may_have_applied |= outcome.may_have_run and call.may_write
@@ -256,7 +256,7 @@ class Transport:
             # A throttled write keeps its turn, because another write would only add to the load.
             if call.on_retry and not throttled:
                 call.on_retry()
-            await process.runtime.sleep(delay)
+            await runtime.sleep(delay)
 
     def _send_discovery(self, call: Call, timeout: float | None) -> Awaitable[Reply]:
         return self._retry(call, self.settings.attempt_timeout if timeout is None else timeout, None)
@@ -280,6 +280,7 @@ class Transport:
     async def _attempt(
         self,
         process: ProcessState,
+        runtime: Runtime,
         call: Call,
         body: bytes,
         token: str | None,
@@ -289,7 +290,6 @@ class Transport:
         batches: BatchRoute | None,
     ) -> Reply | Refused:
         """Sends the request once, in a batch if other calls start at the same time."""
-        runtime = process.runtime
         if not (batches and (batcher := runtime.batcher) and batches.admits(call)):
             return await self._exchange(process, runtime, call, body, token, endpoint, patience, deadline)
 

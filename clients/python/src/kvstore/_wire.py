@@ -15,6 +15,8 @@ KEY_ENCODING: Json = {"keyEncoding": "base64url"}
 
 
 def to_bytes(data: Bytes) -> bytes:
+    if type(data) is bytes:
+        return data
     if isinstance(data, str):
         return data.encode()
     if not isinstance(data, (bytes, bytearray, memoryview)):
