@@ -55,7 +55,7 @@ internal sealed class BatchAdmission(AdmissionController controller, RequestCont
 
     public Task WaitAsync() => _pending ?? Task.CompletedTask;
 
-    /// <summary>Whether a transaction has a reservation or a turn, for whose release other transactions wait.</summary>
+    /// <summary>Whether the batch commits a transaction whose reservation or turn blocks other transactions.</summary>
     private static bool HasCommitUnderWay(ReadOnlySpan<byte> batch)
     {
         foreach (var operation in new RepeatedFieldEnumerator(batch, OperationTag))

@@ -10,7 +10,7 @@ using KvStore.Server.Tests.Pipeline;
 
 namespace KvStore.Server.Tests.Overload;
 
-/// <summary>Which requests wait at a node whose limit is used up. The clock stands still.</summary>
+/// <summary>Checks which requests wait at a node that has reached its limit. The clock is paused.</summary>
 public sealed class FullNodeTests : IDisposable
 {
     private readonly ModelNode _node = new(capacity: 1);
