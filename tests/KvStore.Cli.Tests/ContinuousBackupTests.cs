@@ -152,6 +152,10 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
     /// <summary>Begins a log, takes a full backup, and saves what is written after that in one segment.</summary>
     private async Task<SegmentManifest> SaveAsync(KvClient client, string[] key, Func<Task> write)
     {
+        // A restore leaves out an unfinished second if it has a transaction across ranges, as an earlier restore makes.
+        var earlier = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        await Patiently.UntilAsync(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() > earlier, "the next second begins");
+
         using var storage = new DirectoryStorage(Backups);
         var cluster = new ConnectedCluster(client);
         var start = await new BackupLogOpener(cluster, storage, key is [_, var file]
