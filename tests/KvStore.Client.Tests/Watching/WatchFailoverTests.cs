@@ -50,6 +50,32 @@ public sealed class WatchFailoverTests
         Assert.Equal([.. endpoints, endpoints[0]], asked.Select(address => new Uri(address).Authority));
     }
 
+    /// <summary>A node counts as stalled until its next response, so the other replicas may have recovered.</summary>
+    [Fact]
+    public async Task A_watch_is_not_relayed_by_the_node_that_has_just_failed()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        var asked = new ConcurrentQueue<string>();
+        await using var client = new KvClient([.. cluster.Addresses.Values], new() { Timeout = Patiently.Limit },
+            address => new InterceptedChannel(address, new RefusedWatches(address, asked)));
+        var nodes = cluster.Addresses.ToDictionary(
+            node => node.Key, node => client.Dispatcher.Connections.To(node.Value).Reachability);
+        foreach (var node in nodes.Values) node.MarkAnswered();
+
+        cluster.State.Lead(1, 1);
+        await client.Cluster.MapAsync();
+        foreach (var follower in new[] { nodes[2], nodes[3] })
+        {
+            follower.ExpectResponse();
+            follower.TryMarkStalled();
+        }
+
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            async () => await client.WatchAsync(KvRange.Prefix("a")).FirstAsync());
+
+        Assert.Equal([true, false], asked.Select(address => new Uri(address).Authority == cluster.Addresses[1]));
+    }
+
     /// <summary>Fails the first stream with a transient error, and the second one with a permanent error.</summary>
     /// <param name="accepted">The number of a stream that is not refused.</param>
     private sealed class RefusedWatches(string address, ConcurrentQueue<string> asked, int accepted = 0) : Interceptor

@@ -11,8 +11,9 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
     /// <param name="group">The group that has to answer.</param>
     /// <param name="node">The wanted node, or 0 if the leader is not known.</param>
     /// <param name="attempt">Later attempts use other endpoints.</param>
+    /// <param name="failed">A node that has just failed the call, and therefore counts as a failing endpoint.</param>
     /// <returns>Null if a newer cluster map is needed first.</returns>
-    public NodeRoute? To(GroupRoute group, ulong node, int attempt)
+    public NodeRoute? To(GroupRoute group, ulong node, int attempt, NodeConnection? failed = null)
     {
         if (connections.Only is { } only) return new NodeRoute(only, IsForwarded: true);
         // The leader is unknown. If a replica is directly reachable, wait for a map that names the leader. Otherwise go
@@ -21,7 +22,7 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
         var direct = Direct(node);
         if (direct is { Reachability.IsUnreachable: false }) return new NodeRoute(direct, IsForwarded: false);
         if (direct is not null) topology.Probe(direct);
-        return ThroughEndpoint(attempt, direct)
+        return ThroughEndpoint(attempt, direct, failed)
             ?? (direct is { Reachability.IsOtherCluster: false } ? new NodeRoute(direct, IsForwarded: false) : null);
     }
 
@@ -35,12 +36,12 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
         return group.Replicas.IsEmpty;
     }
 
-    private NodeRoute? ThroughEndpoint(int attempt, NodeConnection? direct)
+    private NodeRoute? ThroughEndpoint(int attempt, NodeConnection? direct, NodeConnection? failed = null)
     {
         var answered = topology.Endpoints.Select(connections.To)
             .Where(endpoint => endpoint != direct
                 && endpoint.Reachability is { HasAnswered: true, IsOtherCluster: false }).ToList();
-        var usable = answered.FindAll(endpoint => !endpoint.Reachability.IsFailing);
+        var usable = answered.FindAll(endpoint => !endpoint.Reachability.IsFailing && endpoint != failed);
         // If all endpoints are failing and the node's own address has never answered, use the endpoints anyway, because
         // they have at least worked before.
         if (usable.Count == 0 && direct is not { Reachability.HasAnswered: true }) usable = answered;

@@ -223,7 +223,9 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
         var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts, avoided?.Node ?? 0);
         // Choosing another replica does not help if the endpoint that relays the watch has failed.
         avoided?.Connection.Reachability.Avoid();
-        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
+        // A node that has failed the watch as its replica would probably fail it as a relay too.
+        var failed = avoided is { RelayedGroup: null } ? avoided.Connection : null;
+        return dispatcher.Paths.To(route.Group, node, attempts, failed) is { } path
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
