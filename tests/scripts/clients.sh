@@ -1,18 +1,22 @@
 #!/usr/bin/env bash
 # Installs the packages of the SDKs in clients/ outside the checkout, and tests them against real nodes.
-#   By default    Each scenario of tests/clients runs once per language, beside the SDKs' own tests, linters and type checks.
+#   By default    Each scenario of tests/clients runs once per language. The SDKs' own tests follow.
+#   With "lint"   It runs only the linters and the type checks, which need no node.
 #   With "long"   It runs the other scenarios, the examples of the READMEs and the guides, a client generated from the
 #                 OpenAPI document, and the shop sample with its workers.
 # With options, it runs only the selected scenarios.
-# usage: tests/scripts/clients.sh [long] [OPTION OF pytest...]
+# usage: tests/scripts/clients.sh [lint|long] [OPTION OF pytest...]
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 . "$root/tests/scripts/support/assertions.sh"
 . "$root/tests/scripts/support/sdks.sh"
 need_sdk_tools clients
 export SUITE_FORM=short SECURE_NODES=1
-[ "${1:-}" != long ] || { SUITE_FORM=long SECURE_NODES=3; shift; }
-build_product
+case ${1:-} in
+  lint) SUITE_FORM=lint; shift ;;
+  long) SUITE_FORM=long SECURE_NODES=3; shift ;;
+esac
+[ $SUITE_FORM = lint ] || build_product
 enter_application
 install_sdks
 
@@ -33,35 +37,33 @@ project=$root/clients/python/pyproject.toml
 test_python() { pytest --quiet -p no:cacheprovider -c "$project" "$@"; }
 test_typescript() { "$node_tools/.bin/vitest" run --root typescript-tests "$@"; }
 
-check_each_sdk() {
+run_lint_form() {
   [ -n "$(find . -name '*.whl' -perm -444)" ] || { echo "Other users cannot read the wheel."; exit 1; }
   (cd "$root/clients/typescript" && node_modules/.bin/eslint --max-warnings 0)
   "$node_tools/.bin/tsc" -p typescript-tests
-  test_typescript --exclude '{readme,testing}.test.ts'
+  compile_typescript example_*.ts driver.ts shipments.mts
 
   (cd "$root" && ruff check --quiet --config "$project" clients/python tests/clients tests/scripts/older-*/ samples/Shop)
   check_python_types site/kvstore ./*.py harness scenarios python_driver "$root"/tests/scripts/older-*/*.py
   check_python_types "$root"/clients/python/{tests,docs,benchmark}
-  test_python "$root/clients/python/tests" --ignore "$root/clients/python/tests/test_fixtures.py"
 }
 
 run_short_form() {
-  local checks status=0
-  compile_typescript example_*.ts driver.ts shipments.mts
+  compile_driver_unchecked
   start_clusters
-
-  # These checks do not use the two clusters, so they can run while the scenarios wait for TTLs and timeouts.
-  check_each_sdk >checks.log 2>&1 & checks=$!
-  run_suite || status=1
+  run_suite
   stop_clusters
-  wait $checks || { cat checks.log; status=1; }
-  exit $status
+  unset NODE_EXTRA_CA_CERTS
+
+  # These tests have their own nodes. Beside the scenarios, they would starve the clusters of a small machine.
+  quietly test_typescript --exclude '{readme,testing}.test.ts'
+  quietly test_python "$root/clients/python/tests" -m 'not long'
 }
 
 run_long_form() {
   [ ! -e "$root/.git" ] || "${pip[@]}" --no-build-isolation --target from-git "git+file://$root#subdirectory=clients/python"
-  # These tests start nodes of their own, or generate more cases at the full size.
-  quietly test_python "$root/clients/python/tests/test_fixtures.py"
+  # These tests start nodes of their own, need a fast machine, or generate more cases at the full size.
+  quietly test_python "$root/clients/python/tests" -m long
   KV_TEST_SIZE=full quietly test_typescript {readme,testing,batching,http}.test.ts
 
   start_clusters

@@ -10,11 +10,17 @@ import pytest
 
 import kvstore
 from kvstore.testing import TemporaryNode
+from patience import long_timeouts
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "long: runs only in the long form of tests/scripts/clients.sh")
 
 
 @pytest.fixture
-def url(kvstore_node: TemporaryNode) -> str:
-    return kvstore_node.endpoint
+def url(kvstore_node: TemporaryNode) -> Iterator[str]:
+    with long_timeouts:
+        yield kvstore_node.endpoint
 
 
 @pytest.fixture
@@ -40,8 +46,8 @@ def run_alone(url: str, name: str) -> Callable[[Callable[[str, str], object]], l
 
     def run(function: Callable[[str, str], object]) -> list[str]:
         module = function.__module__
-        code = f"import sys; sys.path.append({str(Path(__file__).parent)!r}); import {module}; "
-        code += f"{module}.{function.__name__}({url!r}, {name!r})"
+        code = f"import sys; sys.path.append({str(Path(__file__).parent)!r}); import patience, {module}; "
+        code += f"patience.long_timeouts.start(); {module}.{function.__name__}({url!r}, {name!r})"
         command = [sys.executable, "-u", "-c", code]
         return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=300).stdout.splitlines()
 

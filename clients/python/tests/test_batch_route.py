@@ -74,6 +74,7 @@ def test_writes_apply_once_if_their_frames_are_lost(url: str, name: str, seed: i
     assert asyncio.run(main()) == [1] * 20 + [2] * 20 + [3] * 20
 
 
+@pytest.mark.long
 def test_a_burst_of_writes_reuses_few_idempotency_keys(url: str, name: str) -> None:
     async def main() -> tuple[int, int]:
         async with aio.Client(url, timeout=240, attempt_timeout=120, batching=True) as kv:

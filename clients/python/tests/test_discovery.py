@@ -80,13 +80,13 @@ class Site:
 
 
 @asynccontextmanager
-async def client_of(*sites: Site, timeout: float = 60) -> AsyncIterator[aio.Client]:
+async def client_of(*sites: Site) -> AsyncIterator[aio.Client]:
     async with AsyncExitStack() as stack:
         servers = [await asyncio.start_server(site.answer, "127.0.0.1", 0) for site in sites]
         for server in servers:
             await stack.enter_async_context(server)
         urls = [f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}" for server in servers]
-        yield await stack.enter_async_context(aio.Client(urls, timeout=timeout, attempt_timeout=30, batching=False))
+        yield await stack.enter_async_context(aio.Client(urls, timeout=60, attempt_timeout=30, batching=False))
 
 
 @pytest.fixture
@@ -128,10 +128,11 @@ def test_a_client_fails_over_neither_to_an_unrelated_cluster_nor_to_a_trial(gene
     own, other = Site("aa"), Site("bb", generation, is_down=True)
 
     async def main() -> None:
-        async with client_of(own, other, timeout=3) as kv:
+        async with client_of(own, other) as kv:
             if generation == 0:
                 await kv.delete("key")
             own.is_down, other.is_down = True, False
+            kv._transport.settings.timeout = 3
             # The first write's outcome is unknown, which alone keeps it from another cluster.
             for _ in range(2):
                 with pytest.raises(KvError):

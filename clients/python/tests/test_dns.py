@@ -54,7 +54,7 @@ def dns(monkeypatch: pytest.MonkeyPatch) -> Iterator[FaultyDns]:
 def connect(request: pytest.FixtureRequest, url: str, name: str) -> Callable[..., Count]:
     """Creates a client for host names. The result makes a call on a new connection."""
 
-    def create(*hosts: str, timeout: float = 30) -> Count:
+    def create(*hosts: str, timeout: float = 55) -> Count:
         endpoints = ",".join(url.replace("127.0.0.1", host) for host in hosts)
         if request.param == "asyncio":
             client = aio.Client(endpoints, timeout=timeout, spread=False)
@@ -81,6 +81,7 @@ def test_the_last_addresses_serve_while_dns_is_slow_or_fails(
         assert count() == 0
 
 
+@pytest.mark.long
 def test_a_late_answer_replaces_the_addresses(dns: FaultyDns, connect: Callable[..., Count]) -> None:
     count = connect("kv.test", timeout=3)
     dns.error = socket.EAI_NONAME

@@ -9,6 +9,8 @@ import pytest
 import kvstore
 from kvstore.testing import TemporaryNode
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.parametrize("run", range(2))
 def test_each_test_has_its_own_keys_and_locks(kvstore_client: kvstore.Client, kv: kvstore.Client, run: int) -> None:

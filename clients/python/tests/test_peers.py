@@ -122,7 +122,8 @@ def test_a_refused_client_certificate_is_a_permanent_error(tmp_path: Path) -> No
 def test_a_take_leaves_a_node_that_is_frozen_while_it_connects(url: str, name: str) -> None:
     async def main(frozen: str) -> None:
         # The handshake itself would fail only after 60 s, which is beyond the call's timeout.
-        async with aio.Client([frozen, url], attempt_timeout=0.2) as kv, kv.queue(name).take(wait=0) as job:
+        client = aio.Client([frozen, url], timeout=55, attempt_timeout=0.2)
+        async with client as kv, kv.queue(name).take(wait=0) as job:
             assert job is None
 
     with socket.create_server(("127.0.0.1", 0)) as listener:

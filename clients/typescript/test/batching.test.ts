@@ -289,13 +289,14 @@ test.for([["buffers the response", 1], ["streams the response", 2]] as const)(
     expect(relay.batches).toHaveLength(batches);
   });
 
-test("a burst of puts succeeds with few idempotency keys", async () => {
-  const count = isFullSize ? 100_000 : 3000;
+// The number of keys depends on the node's speed. overload.test.ts checks it in virtual time.
+test.runIf(isFullSize)("a burst of puts succeeds with few idempotency keys", async () => {
+  const count = 100_000;
   const relay = await Relay.start();
   const kv = relay.connect();
   await Promise.all(range(count).map(key => kv.put(`${key}`, "value")));
 
   const keys = relay.batches.flatMap(batch => batch.items).map(head => /^Idempotency-Key: (.+)$/m.exec(head)?.[1]);
   expect([await kv.count(), keys.length > count / 2]).toEqual([count, true]);
-  expect(new Set(keys).size).toBeLessThanOrEqual(isFullSize ? 4096 : 2048);
+  expect(new Set(keys).size).toBeLessThanOrEqual(4096);
 });

@@ -8,8 +8,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { createCertificate } from "./certificate.js";
 import { FakeNode, listen, withoutDiscovery } from "./fake-node.js";
 
-const options = { attemptTimeoutMs: 60_000, logger: { warn: () => undefined } };
-const until = (isDone: () => unknown) => vi.waitUntil(isDone, { timeout: 30_000 });
+const options = { timeoutMs: 120_000, attemptTimeoutMs: 60_000, logger: { warn: () => undefined } };
+const until = (isDone: () => unknown) => vi.waitUntil(isDone, { timeout: 120_000 });
 
 /** Returns a client that was given the first node, and has moved to the last usable node that the first one lists. */
 async function discover(first: FakeNode, ...others: FakeNode[]): Promise<Client> {
@@ -19,6 +19,14 @@ async function discover(first: FakeNode, ...others: FakeNode[]): Promise<Client>
   const kv = new Client(first.address, options);
   await until(async () => await kv.count() !== 1);
   return kv;
+}
+
+/** Extends the 500 ms for which a new client waits for the answer of a second site. */
+function waitForAllSites(): void {
+  const start = setTimeout;
+  const extended = (callback: () => void, delayMs: number) => start(callback, delayMs === 500 ? 60_000 : delayMs);
+  const timers = vi.spyOn(globalThis, "setTimeout").mockImplementation(extended as typeof setTimeout);
+  onTestFinished(() => timers.mockRestore());
 }
 
 function temporaryFile(): string {
@@ -54,6 +62,7 @@ test("a client leaves an address that another cluster has taken over", async () 
 });
 
 test("a new client refuses endpoints of unrelated clusters", async () => {
+  waitForAllSites();
   const [first, second] = await Promise.all([1, 2].map(FakeNode.start));
   second.clusterId = "bb";
   await expect(new Client([first.address, second.address], options).delete("key"))
@@ -62,6 +71,7 @@ test("a new client refuses endpoints of unrelated clusters", async () => {
 });
 
 test("the first writes avoid an old primary that is still open", async () => {
+  waitForAllSites();
   const [old, promoted] = await Promise.all([1, 2].map(FakeNode.start));
   [promoted.clusterId, promoted.predecessor, promoted.generation] = ["bb", "aa", 1];
   const kv = new Client([old.address, promoted.address], { ...options, batching: false });

@@ -10,6 +10,7 @@ import { inject, onTestFinished } from "vitest";
 import { listen } from "./fake-node.js";
 
 export const batchType = { "Content-Type": "application/vnd.kvstore.batch" };
+const transientStatuses = [429, 503, 504];
 
 /** A request that has reached the relay. */
 export interface Visit {
@@ -72,11 +73,20 @@ export class Relay {
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, url = "", headers } = incoming;
     const body = await buffer(incoming);
-    const forward = async () => {
-      const outgoing = request(inject("endpoint") + url.slice("/base".length), { agent: this.#agent, method, headers });
+    const send = async () => {
+      const outgoing = request(inject("url") + url.slice("/base".length), { agent: this.#agent, method, headers });
       outgoing.removeHeader("Authorization");
       const [reply] = await once(outgoing.end(body), "response") as [IncomingMessage];
       return { status: reply.statusCode as number, headers: reply.headers, body: await buffer(reply) };
+    };
+    // The tests count the client's requests, so the relay itself repeats those that a busy node refuses.
+    const forward = async () => {
+      for (;;) {
+        const reply = await send();
+        const frames = reply.headers["content-type"] === batchType["Content-Type"] ? splitFrames(reply.body) : [];
+        const statuses = [reply.status, ...frames.map(frame => frame.readUInt32BE(4))];
+        if (!statuses.some(status => transientStatuses.includes(status))) return reply;
+      }
     };
 
     const isBatch = url.endsWith("/batch");
@@ -96,7 +106,10 @@ function headsOf(batch: Buffer): string[] {
 
 /** Runs a batch on the node, and returns its frames in the order of its items. */
 export async function framesOf(batch: Visit): Promise<Buffer[]> {
-  const { body } = await batch.forward();
+  return splitFrames((await batch.forward()).body);
+}
+
+function splitFrames(body: Buffer): Buffer[] {
   const frames: Buffer[] = [];
   for (let at = 0; at < body.length;) {
     const end = at + 16 + body.readUInt32BE(at + 8) + body.readUInt32BE(at + 12);

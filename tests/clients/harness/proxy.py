@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from .framing import HTTP2_PREFACE, Piece, http1_pieces, http2_pieces
 from .waiting import TIME_LIMIT
 
+_TRANSIENT_REFUSAL = r"^HTTP/1.1 (429|503|504) "
+
 
 class Interception:
     """Holds back one response after the node has handled the request, until the scenario delivers or loses it."""
@@ -175,13 +177,15 @@ class Proxy:
             if interception := next((each for each in self._armed if _matches(each.pattern, piece.message)), None):
                 connection.interceptions[piece.stream] = interception
 
-    def _take_interception(self, connection: _Connection, stream: int) -> Interception | None:
+    def _take_interception(self, connection: _Connection, stream: int, response: bytes) -> Interception | None:
         """Disarms and returns the interception that waits for this stream's response, if there is one.
 
-        An interception stays armed until a response arrives, because a failed gRPC call has no response to hold.
+        If a busy node refuses the request, the interception stays armed for the retry. A failed gRPC call has no
+        response.
         """
         with self._mutex:
-            if (interception := connection.interceptions.pop(stream, None)) and interception in self._armed:
+            interception = connection.interceptions.pop(stream, None)
+            if interception and interception in self._armed and not _matches(_TRANSIENT_REFUSAL, response):
                 self._armed.remove(interception)
                 return interception
         return None
@@ -189,7 +193,7 @@ class Proxy:
     def _relay_responses(self, connection: _Connection, is_http2: bool) -> None:
         with suppress(OSError), connection.server.makefile("rb") as source:  # Either peer may reset its connection.
             for piece in (http2_pieces if is_http2 else http1_pieces)(source):
-                if piece.message and (interception := self._take_interception(connection, piece.stream)):
+                if piece.message and (interception := self._take_interception(connection, piece.stream, piece.message)):
                     interception.answered.set_result(None)
                     if not interception.is_delivered.result(TIME_LIMIT):
                         break

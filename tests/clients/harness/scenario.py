@@ -42,7 +42,7 @@ def scenario(
     Args:
         lacking: A flavour that does not have the feature.
         together: Runs the scenario once with the drivers of all flavours, because it does something expensive.
-        is_long: Leaves the scenario to the long form of the suite, because it needs much CPU time.
+        is_long: Leaves the scenario to the long form of the suite, because it needs much CPU time or a fast machine.
     """
 
     def register(body: Body) -> Body:

@@ -50,7 +50,7 @@ def interleave(stage: Stage, start: Callable[[], Call], interfere: Callable[[], 
     return call.result()
 
 
-@scenario()
+@scenario(is_long=True)
 def many_large_values_come_from_one_snapshot(stage: Stage) -> None:
     """After every response, a transaction across groups changes three keys, and creates or deletes a fourth."""
     keys = [f"{group}{stage.name}/{number}" for group in "az" for number in range(500)]
@@ -108,7 +108,7 @@ def many_values_can_have_any_mix_of_sizes(stage: Stage) -> None:
     assert error_of(stage.kv.get_many, [*wanted, ""]).code == "INVALID_ARGUMENT"
 
 
-@scenario()
+@scenario(is_long=True)
 def a_transaction_reads_many_keys_and_conflicts_on_each(stage: Stage) -> None:
     kv, (own, present, absent, other) = stage.kv, (f"{stage.name}/{name}" for name in "abcd")
     large = dict.fromkeys((f"{stage.name}/large{number}" for number in range(4)), MEBIBYTE)

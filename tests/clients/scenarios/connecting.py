@@ -49,7 +49,7 @@ def clients_spread_over_the_nodes(stage: Stage) -> None:
     assert len(set(stage.proxy.nodes_of(read_of(stage.name)))) > 1
 
 
-@scenario()
+@scenario(is_long=True)
 def connections_are_reused_beside_many_watches(stage: Stage) -> None:
     kv = stage.connect_through_proxy()
     for number in range(64):
@@ -115,7 +115,7 @@ def a_prefix_applies_to_keys_indexes_and_locks(stage: Stage) -> None:
     assert [fence["lock"], kv.put("report", "", fence=fence) > 0] == [f"{prefix}report", True]
 
 
-@scenario(lacking="dotnet")
+@scenario(lacking="dotnet", is_long=True)
 def a_maintenance_page_is_no_result(stage: Stage) -> None:
     key = stage.name
     for content_type, text in [("text/html", b"<p>Back at 10</p>"), ("application/json", b'{"status":"down"}')]:

@@ -90,12 +90,10 @@ def check(calls: list[tuple[Case, Call]]) -> None:
         assert call.result() == case.expected, f"{case.command} returned {call.result()!r}"
 
 
-@scenario(Lane.WAITING)
-def every_call_fails_over_from_a_frozen_node(stage: Stage) -> None:
+def check_failovers(stage: Stage, selected: list[Case]) -> None:
     """Each call has its own client and proxy. Only that client sees the node as frozen, so no leader changes."""
-    indexed, calls, proxies = f"{stage.name}/", [], []
-    create_index(stage.rival, indexed)
-    for case in cases(indexed, stage.name):
+    calls, proxies = [], []
+    for case in selected:
         proxies.append(proxy := stage.proxy_to(PLAIN.ports))
         kv = stage.connect(proxy.endpoints, attempt_timeout=None)
         case.prepare(kv, case.args[0])
@@ -103,6 +101,18 @@ def every_call_fails_over_from_a_frozen_node(stage: Stage) -> None:
         calls.append((case, kv.start(case.command, *case.args)))
     check(calls)
     assert all(proxy.has_frozen_node for proxy in proxies)
+
+
+@scenario(Lane.WAITING)
+def a_read_and_a_write_fail_over_from_a_frozen_node(stage: Stage) -> None:
+    check_failovers(stage, [Case("get", [f"{stage.name}get"], "5", store), Case("increment", [stage.name], 6, store)])
+
+
+@scenario(Lane.WAITING, is_long=True)
+def every_call_fails_over_from_a_frozen_node(stage: Stage) -> None:
+    indexed = f"{stage.name}/"
+    create_index(stage.rival, indexed)
+    check_failovers(stage, cases(indexed, stage.name))
     stage.rival.drop_index(indexed, "team")
 
 

@@ -51,7 +51,7 @@ def a_duplicate_stops_a_build_until_it_is_corrected(stage: Stage) -> None:
     assert error_of(kv.count_index, prefix, "email", {}).reason == "INDEX_NOT_FOUND"
 
 
-@scenario()
+@scenario(is_long=True)
 def a_duplicate_of_any_permitted_length_is_refused_with_its_value(stage: Stage) -> None:
     # An entry has at most 2,048 bytes, of which its type, its terminator and the key after the prefix take three.
     kv, prefix, longest = stage.kv, f"{stage.name}/", 2045
@@ -90,7 +90,7 @@ def a_query_in_a_transaction_sees_its_writes_and_no_phantom(stage: Stage) -> Non
     assert kv.query_index(prefix, "team", {"eq": ["red"]}, 9, False) == members
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def only_one_of_several_racing_writers_gets_a_unique_value(stage: Stage) -> None:
     prefix, clients = f"{stage.name}/", [stage.rival, *(stage.connect(driver=driver) for driver in stage.drivers)]
     clients[-1].create_index(prefix, "email", EMAIL, True)
@@ -104,7 +104,7 @@ def only_one_of_several_racing_writers_gets_a_unique_value(stage: Stage) -> None
         assert clients[0].count(f"{prefix}{number}/") == 1
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def curl_finds_a_record_that_python_wrote_and_kvctl_patched(stage: Stage) -> None:
     prefix = f"{stage.name}/"
     kv = stage.connect(driver=next(driver for driver in stage.drivers if driver.flavour == "blocking"))

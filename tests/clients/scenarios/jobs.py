@@ -10,7 +10,7 @@ from harness.stage import Stage
 from harness.waiting import wait_until
 
 HOUR = 3600
-TAKE, WAIT = r"^POST \S+/take", r"^GET \S+/wait"
+WAIT, NO_JOB = r"^GET \S+/wait", r"^HTTP/1.1 204 "
 LEAP_DAY = "0 3 29 2 *"
 """A schedule that is unlikely to become due during a test."""
 
@@ -20,7 +20,7 @@ def sharing_keyspace(name: str) -> str:
     return name
 
 
-@scenario()
+@scenario(is_long=True)
 def a_queue_keeps_the_lock_scope_of_its_first_worker(stage: Stage) -> None:
     keyspace = sharing_keyspace(f"k{stage.name}")
     for own, other, suffix in [("Keyspace", "Cluster", f"@{keyspace}"), ("Cluster", "Keyspace", "")]:
@@ -68,7 +68,7 @@ def the_404_of_a_proxy_does_not_decide_the_lock_scope(stage: Stage) -> None:
     assert set(page.paths) - {"/v1/nodes"} == {"/v1/keyspaces/app/settings"}
 
 
-@scenario()
+@scenario(is_long=True)
 def a_client_notices_that_its_keyspace_was_created_again_with_own_locks(stage: Stage) -> None:
     keyspace = f"k{stage.name}"
     stage.kv.create_keyspace_with_shared_locks(keyspace)
@@ -79,7 +79,7 @@ def a_client_notices_that_its_keyspace_was_created_again_with_own_locks(stage: S
     assert kv.lock(f"{stage.name}l")["lock"] == f"{stage.name}l@{keyspace}"
 
 
-@scenario()
+@scenario(is_long=True)
 def a_client_warns_once_of_locks_that_keyspaces_share(stage: Stage) -> None:
     for command in ("lock", "take"):
         keyspace = sharing_keyspace(f"{command}{stage.name}")
@@ -112,11 +112,11 @@ def a_handler_that_catches_a_failed_completion_completes_its_job(stage: Stage) -
 
 @scenario(Lane.WAITING, lacking="dotnet")
 def an_idle_worker_waits_without_taking(stage: Stage) -> None:
-    """The .NET SDK waits with a watch."""
-    kv, queue, seen = stage.connect_through_proxy(), stage.name, stage.proxy.nodes_of
+    """The .NET SDK waits with a watch. Only answered takes count, because a take that a node refuses is retried."""
+    kv, queue, proxy = stage.connect_through_proxy(), stage.name, stage.proxy
     working = kv.start("work", queue)
-    wait_until(lambda: len(seen(WAIT)) > 1 or len(seen(TAKE)) > 1)
-    takes = len(seen(TAKE))
+    wait_until(lambda: len(proxy.nodes_of(WAIT)) > 1 or len(proxy.senders_of(NO_JOB)) > 1)
+    takes = len(proxy.senders_of(NO_JOB))
     stage.rival.enqueue(queue, "plain")
     wait_until(lambda: stage.rival.count_jobs(queue) == 0)
     kv.stop_work()

@@ -18,7 +18,8 @@ def held(call: Call) -> Any:
     try:
         return call.result()
     except ClientError as error:
-        if error.code not in ("LEASE_NOT_FOUND", "LEASE_LOST"):
+        # An SDK that has lost several leases in a row reports a timeout.
+        if error.code not in ("LEASE_NOT_FOUND", "LEASE_LOST") and "lease expired" not in error.message:
             raise
         return None
 
@@ -43,9 +44,10 @@ def everything_that_is_held_is_renewed_many_times(stage: Stage) -> None:
         while time.monotonic() < end and not any(map(kv.lost, names.values())):
             time.sleep(0.5)
         tokens = [PLAIN.lock(lock["lock"]).get("holder", {}).get("token") for lock in locks]
+        revision = held(kv.start("put", stage.name, "", lease=lease))
         if not any(map(kv.lost, names.values())):
             assert tokens == [str(lock["token"]) for lock in locks]
-            kv.put(stage.name, "", lease=lease)
+            assert revision
             return
 
 
@@ -80,7 +82,7 @@ def open_idle_connections(stage: Stage, kv: Client) -> None:
         call.result()
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def a_lock_and_a_watch_outlast_connections_that_a_load_balancer_forgets(stage: Stage) -> None:
     for ttl in growing(4):
         kv, name = stage.connect(stage.proxy.endpoints[:1], attempt_timeout=None), f"{stage.name}-{ttl}"
@@ -115,7 +117,7 @@ def releasing_a_lease_deletes_its_keys(stage: Stage) -> None:
     assert stage.kv.count(stage.name) == 0
 
 
-@scenario()
+@scenario(is_long=True)
 def a_lease_is_granted_in_the_group_of_a_key(stage: Stage) -> None:
     keyspace = f"k{stage.name}"
     stage.kv.create_keyspace(keyspace)
@@ -127,7 +129,7 @@ def a_lease_is_granted_in_the_group_of_a_key(stage: Stage) -> None:
     stage.kv.drop_keyspace(keyspace)
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def a_revoked_lease_is_lost_before_its_ttl_has_passed(stage: Stage) -> None:
     for ttl in growing(3):
         started = time.monotonic()
@@ -165,12 +167,12 @@ def the_holder_of_a_lock_learns_of_its_loss_first(stage: Stage) -> None:
     check_that_the_holder_learns_first(stage, "lock")
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def the_holder_of_a_job_learns_of_its_loss_first(stage: Stage) -> None:
     check_that_the_holder_learns_first(stage, "take")
 
 
-@scenario(Lane.WAITING, lacking="dotnet")
+@scenario(Lane.WAITING, lacking="dotnet", is_long=True)
 def a_take_without_a_wait_is_repeated_if_its_lease_expires_on_the_way(stage: Stage) -> None:
     """The .NET SDK renews the lease while it waits for the response, and PausedHolderTests covers its losses."""
     kv, queue = stage.connect_through_proxy(), stage.name
@@ -185,7 +187,7 @@ def a_take_without_a_wait_is_repeated_if_its_lease_expires_on_the_way(stage: Sta
     assert taking.result(), "The take reported an empty queue."
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def a_paused_worker_has_lost_its_job_and_cannot_complete_it(stage: Stage) -> None:
     kv, queue = stage.connect(driver=stage.start_own_driver()), stage.name
     kv.enqueue(queue, "job")
@@ -193,7 +195,7 @@ def a_paused_worker_has_lost_its_job_and_cannot_complete_it(stage: Stage) -> Non
     job = next(filter(None, (held(kv.start("take", queue, ttl=ttl, wait=PATIENT)) for ttl in growing(2))))
     kv.driver.process.send_signal(signal.SIGSTOP)
     wait_until_free(job["lock"])
-    assert stage.rival.take(queue)["attempt"] > job["attempt"]
+    assert stage.rival.take(queue, wait=PATIENT)["attempt"] > job["attempt"]
     # Queue this command while the process is stopped, so that it runs as soon as the process resumes.
     lost = kv.start("lost", queue)
     kv.driver.process.send_signal(signal.SIGCONT)

@@ -37,7 +37,7 @@ def the_lock_scope_separates_keyspaces_in_the_same_way_in_all_sdks(stage: Stage)
     assert error_of(rival.lock, stage.name, wait=0).code in TIMEOUTS
 
 
-@scenario()
+@scenario(is_long=True)
 def a_waiter_follows_the_lock_scope_of_a_keyspace_that_was_created_again(stage: Stage) -> None:
     name, keyspace = stage.name, f"k{stage.name}"
     PLAIN.send("POST", "keyspaces", {"name": keyspace, "ownLocks": False, "ifNotExists": True})
@@ -58,7 +58,7 @@ def a_holder_learns_of_its_loss_when_its_machine_wakes(stage: Stage) -> None:
     assert kv.notices_sleep(stage.name, SLEEP)
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def leaving_the_block_of_a_lost_lock_or_leadership_is_an_error(stage: Stage) -> None:
     kv, election = stage.connect(driver=stage.start_own_driver()), f"{stage.name}/election"
     kv.lock(stage.name)
@@ -67,7 +67,7 @@ def leaving_the_block_of_a_lost_lock_or_leadership_is_an_error(stage: Stage) -> 
     assert [error_of(kv.release, name).code for name in (stage.name, election)] == ["LEASE_LOST"] * 2
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def a_lock_that_is_lost_before_its_response_arrives_is_not_handed_out(stage: Stage) -> None:
     kv = stage.connect_through_proxy(stage.start_own_driver())
     # The .NET SDK repeats an unanswered request every few seconds, which a busy machine leaves it time for.

@@ -82,7 +82,7 @@ def a_failed_job_waits_for_its_retry_delay(stage: Stage) -> None:
     assert [stage.rival.take(stage.name), stage.kv.count_jobs(stage.name)] == [None, 1]
 
 
-@scenario()
+@scenario(is_long=True)
 def the_retry_delay_holds_at_the_quota(stage: Stage) -> None:
     keyspace, queue = f"k{stage.name}", stage.name
     PLAIN.send("POST", "keyspaces", {"name": keyspace, "quotaBytes": 200, "ifNotExists": True})

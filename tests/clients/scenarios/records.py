@@ -36,7 +36,7 @@ def every_codec_reads_and_writes_the_record_contract(stage: Stage) -> None:
             assert key in error_of(kv.rewrite_record, key, codec).message, (codec, given)
 
 
-@scenario()
+@scenario(is_long=True)
 def an_edit_keeps_the_fields_that_the_model_lacks(stage: Stage) -> None:
     kv, key = stage.kv, stage.name
     kept = '"netTotal":19.90,"issuedAt":"2026-03-01T09:30:00.1234567+01:00","paymentTerm":"30.00:00:00","vat":[1.10]'
@@ -89,12 +89,12 @@ def an_edit_follows_the_identity_of_array_elements_or_is_refused(stage: Stage) -
     for (name, _, _, expected), result in zip(vectors, results, strict=True):
         assert (result and result["parts"]) == expected, name
 
-    check_generated_edits(kv, key, range(100))
+    check_generated_edits(kv, key, range(10))
 
 
 @scenario(is_long=True)
 def many_edits_and_a_large_one_follow_the_identity_of_array_elements(stage: Stage) -> None:
-    check_generated_edits(stage.kv, stage.name, range(100, 1000))
+    check_generated_edits(stage.kv, stage.name, range(10, 1000))
 
     # The record is almost as long as a value may be. Half of its elements are equal for the program.
     stored = [{"count": 1, UNDECLARED: at} | ({"id": at} if at % 2 else {}) for at in range(46_000)]
@@ -141,7 +141,7 @@ def an_increment_keeps_or_clears_the_ttl_as_it_is_told(stage: Stage) -> None:
         assert [error_of(kv.increment_with_ttl, key, False).code, kv.get(key)] == ["FAILED_PRECONDITION", stored]
 
 
-@scenario()
+@scenario(is_long=True)
 def an_index_reports_the_records_that_it_leaves_out(stage: Stage) -> None:
     kv, prefix, name = stage.kv, f"{stage.name}/", f"i{stage.name}"
     kv.put(f"{prefix}a", '{"Email": "ann"}')
@@ -164,7 +164,7 @@ def a_field_can_be_folded_and_required(stage: Stage) -> None:
     kv.drop_index(prefix, "email")
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def a_refused_record_is_explained(stage: Stage) -> None:
     prefix = f"{stage.name}/"
     stage.rival.create_index(prefix, "at", [{"pointer": "/at", "type": "time"}], False)

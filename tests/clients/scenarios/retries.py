@@ -93,7 +93,8 @@ def a_call_fails_over_from_a_node_that_has_gone(stage: Stage) -> None:
     gone = wait_until(read)[-1]
     stage.proxy.take_down(gone)
     assert kv.increment(stage.name) == 1
-    assert any(stage.proxy.addresses[gone] in line for line in kv.logs())
+    # If that node does not lead the key's group, the .NET SDK notices its loss in the background.
+    wait_until(lambda: any(stage.proxy.addresses[gone] in line for line in kv.logs()))
 
 
 @scenario(Lane.WAITING)
@@ -120,7 +121,7 @@ def a_write_without_a_response_has_an_unknown_outcome(stage: Stage) -> None:
             return
 
 
-@scenario(Lane.WAITING)
+@scenario(Lane.WAITING, is_long=True)
 def a_write_is_not_repeated_after_a_pause_beyond_its_deadline(stage: Stage) -> None:
     driver = stage.start_own_driver()
     for timeout in growing(2):

@@ -57,9 +57,14 @@ def check_iterators(clients: list[Client]) -> None:
 
 
 @scenario(together=True)
-def an_iterator_reads_one_snapshot_in_one_range_and_in_two(stage: Stage) -> None:
-    keyspace, clients = create_records(stage)
+def an_iterator_reads_one_snapshot_in_one_range(stage: Stage) -> None:
+    _, clients = create_records(stage)
     check_iterators(clients)
+
+
+@scenario(together=True, is_long=True)
+def an_iterator_reads_one_snapshot_in_two_ranges(stage: Stage) -> None:
+    keyspace, clients = create_records(stage)
     PLAIN.split(keyspace, "a/6")
     check_iterators(clients)
 
@@ -69,7 +74,7 @@ def an_iterator_reads_one_snapshot_in_one_range_and_in_two(stage: Stage) -> None
     assert [kv.finish_iterator()[-2:] for kv in clients] == [["a/7", "a/8"]] * len(clients)
 
 
-@scenario(together=True)
+@scenario(together=True, is_long=True)
 def an_iterator_that_outlasts_the_history_fails_with_the_remedy(stage: Stage) -> None:
     keyspace, clients = create_records(stage)
     querying = [stage.connect(driver=driver, keyspace=keyspace) for driver in stage.drivers]

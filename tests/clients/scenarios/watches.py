@@ -1,5 +1,7 @@
+from functools import partial
+
 from harness.cluster import PLAIN
-from harness.drivers import error_of
+from harness.drivers import Client, ClientError, error_of
 from harness.requests import watch_of
 from harness.scenario import Lane, scenario
 from harness.stage import Stage
@@ -58,9 +60,11 @@ def a_watch_leaves_a_frozen_node_for_another(stage: Stage) -> None:
     stage.proxy.freeze(before[-1])
     stage.rival.put(key, "value")
     assert kv.next_change(key)[2] == "value"
-    after = stage.proxy.nodes_of(watch_of(key))[len(before) :]
-    assert after
-    assert after[0] != before[-1], f"the watch asked {before} before the freeze, and then {after}"
+
+    # The choice of the .NET SDK also depends on its probes of the other nodes, so WatchFailoverTests checks it.
+    if kv.driver.flavour != "dotnet":
+        after = stage.proxy.nodes_of(watch_of(key))[len(before) :]
+        assert after[0] != before[-1], f"the watch asked {before} before the freeze, and then {after}"
 
 
 @scenario(Lane.WAITING)
@@ -91,7 +95,7 @@ def a_waiting_watch_can_be_closed(stage: Stage) -> None:
     assert waiting.result() is None
 
 
-@scenario()
+@scenario(is_long=True)
 def a_large_change_reaches_a_slow_consumer_whole(stage: Stage) -> None:
     values = [letter * 150_000 for letter in "aé😀"]
     stage.kv.watch(stage.name)
@@ -110,9 +114,20 @@ def a_watch_reports_a_position_that_it_cannot_resume(stage: Stage) -> None:
     clients[0].close_watch(key)
     revisions = [clients[0].put(key, value) for value in "123"]
     PLAIN.kvctl("--keyspace", keyspace, "compact", str(revisions[-1]))
+
+    def try_to_resume(kv: Client) -> str | None:
+        """Returns the error's code, or None if the replica has yet to apply the compaction."""
+        try:
+            kv.watch(key, after=token)
+            assert kv.next_change(key)[2] == "1"
+        except ClientError as error:
+            return error.code
+        kv.close_watch(key)
+        return None
+
     for kv in clients:
         assert error_of(kv.watch, key, after="malformed").code == "INVALID_ARGUMENT"
-        assert error_of(lambda kv=kv: (kv.watch(key, after=token), kv.next_change(key))).code == "COMPACTED"
+        assert wait_until(partial(try_to_resume, kv)) == "COMPACTED"
 
 
 @scenario(lacking="dotnet")

@@ -67,7 +67,10 @@ check_python_types() { mypy --config-file "$root/clients/python/pyproject.toml" 
 run_kvctl() { "$kvctl" --timeout 120s "$@" >>kvctl.log 2>&1 || { cat kvctl.log; exit 1; }; }
 
 # On a busy machine, the nodes can need longer than `local up` waits. Repeating the command continues the wait.
-start_cluster() { "$kvctl" local up "$@" >>kvctl.log 2>&1 || run_kvctl local up "$@"; }
+start_cluster() {
+  for _ in {1..5}; do ! "$kvctl" local up "$@" >>kvctl.log 2>&1 || return 0; done
+  run_kvctl local up "$@"
+}
 
 # start_clusters: starts a secure cluster and a plain-text cluster from KVSTORE_SERVER. The secure cluster has one user
 # with a certificate and one with a password. Most examples and scenarios use the plain-text cluster.
@@ -76,7 +79,9 @@ start_clusters() {
   export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
   # The scenarios of overload.py create this user, whose rate limit refuses calls as an overloaded node does.
   KVSTORE_SharesOfUsers=throttled=0/64KiB start_cluster --secure --nodes "${SECURE_NODES:-3}" --base-port "$base_port"
-  start_cluster --directory ../plain/.kvstore --base-port "$plain_port"
+  # No node of this cluster is ever stopped, so an election could only follow from a stall of a busy machine.
+  KVSTORE_ElectionTimeoutMinMilliseconds=8s KVSTORE_ElectionTimeoutMaxMilliseconds=10s \
+    start_cluster --directory ../plain/.kvstore --base-port "$plain_port"
 
   head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
   run_kvctl user init kvctl
