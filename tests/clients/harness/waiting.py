@@ -1,5 +1,4 @@
 import time
-import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -15,21 +14,6 @@ def wait_until(condition: Callable[[], Any]) -> Any:
             raise TimeoutError("The condition did not come true.")
         time.sleep(0.1)
     return result
-
-
-def repeat_if_slow(check: Callable[[str], None], seconds: float) -> None:
-    """Repeats a check that has failed after running for `seconds`, because a TTL that it cannot choose may have passed.
-
-    Each run receives a new unique name.
-    """
-    deadline = time.monotonic() + TIME_LIMIT
-    while True:
-        started = time.monotonic()
-        try:
-            return check(uuid.uuid4().hex)
-        except Exception:
-            if time.monotonic() - started < seconds or time.monotonic() > deadline:
-                raise
 
 
 def growing(seconds: float) -> Iterator[float]:

@@ -1,22 +1,12 @@
 """The manual's simplest example of each feature to which the other scenarios pass a TTL, a policy or a watch option."""
 
-from functools import partial
-
-from harness.drivers import Client
 from harness.scenario import scenario
 from harness.stage import Stage
-from harness.waiting import repeat_if_slow
-
-SAFE_SECONDS = 5
-"""No lease with the default TTL is lost within this time."""
 
 
 @scenario()
 def leases_locks_and_elections_work_with_default_options(stage: Stage) -> None:
-    repeat_if_slow(partial(use_leases_locks_and_elections, stage.kv, stage.rival), SAFE_SECONDS)
-
-
-def use_leases_locks_and_elections(kv: Client, rival: Client, name: str) -> None:
+    kv, rival, name = stage.kv, stage.rival, stage.name
     assert [kv.put_with_default_lease(f"{name}/worker"), rival.get(f"{name}/worker")] == ["here", None]
 
     # The second client succeeds only if the first has released the lock and resigned.
@@ -28,17 +18,13 @@ def use_leases_locks_and_elections(kv: Client, rival: Client, name: str) -> None
 
 @scenario()
 def a_queue_and_a_scheduler_work_with_default_options(stage: Stage) -> None:
-    # The worker of a client stops for good, so each run has its own client.
-    repeat_if_slow(lambda name: use_queue_and_scheduler(stage.connect(), stage.rival, name), SAFE_SECONDS)
-
-
-def use_queue_and_scheduler(kv: Client, rival: Client, name: str) -> None:
+    kv, name = stage.kv, stage.name
     for payload in ("taken", "worked"):
-        rival.enqueue(name, payload)
+        stage.rival.enqueue(name, payload)
     assert [kv.complete_default_job(name), kv.work_default_job(name), kv.count_jobs(name)] == ["taken", "worked", 0]
 
     assert kv.complete_default_run(name, "invoices") == "invoices"
-    [(job, _, _, is_paused, _, last_run, last_error)] = rival.scheduled_jobs(name)
+    [(job, _, _, is_paused, _, last_run, last_error)] = stage.rival.scheduled_jobs(name)
     assert (job, is_paused, last_run is not None, last_error) == ("invoices", False, True, None)
 
 
