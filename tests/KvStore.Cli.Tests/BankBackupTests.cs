@@ -20,6 +20,7 @@ public sealed class BankBackupTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_export_and_every_restore_has_the_exact_total()
     {
         await using var cluster = await KvTestCluster.StartAsync(nodes: 3);

@@ -13,6 +13,7 @@ public sealed class EtcdContinuityTests
     private static readonly RangeRequest All = new() { Key = Bytes("\0"), RangeEnd = Bytes("\0") };
 
     [Theory, InlineData("switchover"), InlineData("promote"), InlineData("restore")]
+    [Trait("Category", "Long")]
     public async Task Keys_keep_their_revisions_and_leases_their_ids(string way)
     {
         await using var sites = await TwoSites.StartAsync();

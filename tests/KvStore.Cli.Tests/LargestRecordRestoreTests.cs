@@ -30,6 +30,7 @@ public sealed class LargestRecordRestoreTests : IAsyncLifetime
     [Theory]
     [InlineData]
     [InlineData("--prefix", "a/")]
+    [Trait("Category", "Long")]
     public async Task The_longest_keys_are_restored_with_the_largest_values(params string[] selection)
     {
         var saved = await BackUpAsync();

@@ -22,6 +22,7 @@ public sealed class LocalWarmUpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Up_sends_a_write_through_a_new_cluster_that_leaves_no_key_or_revision()
     {
         var up = await LocalAsync("up", "--nodes", "1", "--base-port", $"{BasePort}");

@@ -8,6 +8,7 @@ namespace KvStore.Samples.Tests;
 public sealed class InvariantTests(FailingCluster cluster) : IClassFixture<FailingCluster>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_books_balance_and_no_payment_is_made_twice()
     {
         const long deposit = 1_000_000;
@@ -88,6 +89,7 @@ public sealed class InvariantTests(FailingCluster cluster) : IClassFixture<Faili
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_file_is_visible_whole_or_not_at_all()
     {
         const int fileBytes = 350;

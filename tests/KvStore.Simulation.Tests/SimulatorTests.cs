@@ -49,6 +49,7 @@ public class SimulatorTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Writes_are_checked_although_a_tiny_index_budget_compacts_them_at_once()
     {
         var outcome = Simulator.Run(31, new SimulationOptions

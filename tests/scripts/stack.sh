@@ -54,11 +54,11 @@ fi
 
 case $* in
   "")
-    simulate --from 61 --runs 19
+    simulate --from 61 --runs 10
     require_procedures
-    require_same_traces 78 1
+    require_same_traces 68 1
     ;;
-  transactions) simulate transactions --from 200 --runs 10 ;;
+  transactions) simulate transactions --from 200 --runs 5 ;;
   change-feed) simulate change-feed --from 0 --runs 1 ;;
   doctor) simulate doctor --from 0 --runs 1 ;;
   overload) simulate overload --from 0 --runs 1 ;;

@@ -82,6 +82,7 @@ public sealed class LargeRecordTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Native_clients_read_watch_export_import_and_delete_them()
     {
         await using var cluster = await KvTestCluster.StartAsync(Options());

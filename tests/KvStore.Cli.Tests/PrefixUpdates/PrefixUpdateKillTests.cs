@@ -21,6 +21,7 @@ public sealed class PrefixUpdateKillTests(MovingRangeNode node) : IClassFixture<
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public Task Interrupted_and_concurrent_runs_update_each_record_once(int seed) =>
         KillAndResumeAsync(seed, kills: 8, (arguments, killed) => Task.WhenAll(
             Enumerable.Range(0, 1 + seed % 3).Select(_ => RunUntilInterruptedAsync(arguments, killed))));

@@ -94,7 +94,7 @@ public sealed class CoveredMomentsTests
         scene.Check(scene.Covered[1].From);
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void More_than_a_segment_takes_is_saved_in_several()
     {
         using var scene = new BackupScene(1);

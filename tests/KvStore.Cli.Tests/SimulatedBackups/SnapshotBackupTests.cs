@@ -87,7 +87,7 @@ public sealed class SnapshotBackupTests
         Assert.Equal(["first", "first"], Restore(scene));
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void The_hold_of_an_interrupted_backup_expires_and_all_ranges_are_then_read_again()
     {
         using var scene = NewScene();

@@ -33,6 +33,7 @@ public class LeaseTests
     /// lease.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void Over_100_changes_of_leaders_no_lease_ends_early_and_none_more_than_an_election_timeout_late()
     {
         var timeToLive = TimeSpan.FromSeconds(3);

@@ -31,6 +31,7 @@ public sealed class BuildTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_build_keeps_its_rate_and_continues_through_writes_a_split_and_a_failover()
     {
         using var cluster = new MovingCluster(VirtualCluster.Started(seed: 5,

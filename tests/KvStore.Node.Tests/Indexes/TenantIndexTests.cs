@@ -165,6 +165,7 @@ public sealed class TenantIndexTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Balancing_splits_between_tenants_and_inserts_then_need_no_coordinator()
     {
         Build();

@@ -17,6 +17,7 @@ public sealed class PlacedClusterTests
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Writes_survive_the_loss_of_the_leader_region_and_the_leaders_return()
     {
         using var world = Start("eu us ap eu us");

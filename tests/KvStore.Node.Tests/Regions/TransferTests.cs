@@ -20,6 +20,7 @@ public sealed class TransferTests(ITestOutputHelper output)
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Trait("Category", "Long")]
     public void A_range_move_fills_the_link(int targetLeader)
     {
         // The window of a move grows for longer than that of a replica copy.

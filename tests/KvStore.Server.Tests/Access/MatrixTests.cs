@@ -68,6 +68,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_certificate_that_is_not_accepted_gets_no_answer()
     {
         using var stranger = new TestAuthority();

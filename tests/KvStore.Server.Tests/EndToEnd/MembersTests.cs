@@ -59,6 +59,7 @@ public sealed class MembersTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_leaves_under_writes_and_nothing_is_lost()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 4, replicas: 3);

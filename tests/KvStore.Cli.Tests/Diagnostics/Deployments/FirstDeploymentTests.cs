@@ -36,6 +36,7 @@ public sealed class FirstDeploymentTests(ITestOutputHelper output)
         Assert.Equal(Outcome.Doctor, await MakeAsync(Mistakes.All.Single(mistake => mistake.Name == name)));
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_true_cause_of_each_generated_mistake_is_named()
     {
         var pattern = Environment.GetEnvironmentVariable("KV_MISTAKES") ?? "";
