@@ -257,6 +257,7 @@ internal sealed class Dispatcher
             case var _ when operation.MayBeApplied && _writeIds == WriteIdSource.None:
             case var _ when operation.LastFailure.KeepsFailingNodes:
             case var _ when Connections.NeedsAnotherNode(failure):
+            case var _ when failure.NeedsLostKey:
                 Fail(operation, failure);
                 break;
             case ErrorCode.EpochNotMatch or ErrorCode.NotLeader when !failure.Denied:

@@ -1,5 +1,6 @@
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Errors;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
@@ -34,6 +35,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>Whether the node is overloaded or enforces a rate limit, so that fewer attempts would help.</summary>
     public bool IsThrottling => Code == ErrorCode.ResourceExhausted && RetryAfter > TimeSpan.Zero && !OutcomeUnknown
         && !LacksSpace && Reason != KvErrorReason.LeaseTableFull && Reported is not { Index.Length: > 0 };
+    /// <summary>Whether the call needs a key that is corrupt on all replicas, so that an operator must act.</summary>
+    public bool NeedsLostKey => Code == ErrorCode.Unavailable && UnreadableKeys.IsLost(Message);
     /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
     /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>

@@ -158,7 +158,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     // page, retry the request instead of failing the scan.
                     var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null
                         && (snapshot is null || Choice == ReplicaChoice.Any);
-                    if ((!failure.IsTransient && !isBehind) || dispatcher.Connections.NeedsAnotherNode(failure))
+                    if ((!failure.IsTransient && !isBehind) || failure.NeedsLostKey
+                        || dispatcher.Connections.NeedsAnotherNode(failure))
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
                     if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
                     if (failure.Code == ErrorCode.NotLeader && Choice == ReplicaChoice.Leader)

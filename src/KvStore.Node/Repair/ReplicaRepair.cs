@@ -28,6 +28,11 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
     private const int RescansMax = 256;
     /// <summary>Failing reads are slow, so the number of rounds between two attempts doubles up to this one.</summary>
     private const int RoundsPerRereadMax = 64;
+    /// <summary>
+    /// From this round on, calls that need a lost record are not retried. The earlier pauses add up to more than a
+    /// call's default timeout, so retries still hide a short outage of a disk or a peer.
+    /// </summary>
+    private const int RoundsUntilUnavailable = 7;
     /// <summary>A report that names no record causes another scan of the log at most this often.</summary>
     private static readonly TimeSpan RescanInterval = TimeSpan.FromHours(1);
 
@@ -120,6 +125,7 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
         if (wanted.Count != _loggedUnavailable)
             RepairLogMessages.RecordsUnavailable(services.Logger, _replica.Group, _replica.Id, wanted.Count);
         _loggedUnavailable = wanted.Count;
+        if (_roundsWithLoss >= RoundsUntilUnavailable) _reports.NoteUnavailable();
         if (!_store.Repair.IsDurable) services.Maintenance.WantCheckpoint(applier);
         return RoundOutcome.Waiting;
     }

@@ -18,6 +18,7 @@ internal sealed class CorruptionReports
     private readonly Lock _lock = new();
     private readonly List<RecordCorruptException> _pending = [];
     private volatile ImmutableSortedSet<byte[]> _keys = NoKeys;
+    private volatile ImmutableSortedSet<byte[]> _unavailableKeys = NoKeys;
     private long _keyBytes;
     /// <summary>Whether a pending report may concern a record that <see cref="Inventory"/> would not list.</summary>
     private bool _hasUntakenNews;
@@ -102,6 +103,16 @@ internal sealed class CorruptionReports
         }
     }
 
+    /// <summary>Notes that no peer has supplied the listed keys, unless some were reported during the round.</summary>
+    public void NoteUnavailable()
+    {
+        lock (_lock)
+            if (!_hasUntakenNews) _unavailableKeys = _keys;
+    }
+
+    /// <summary>Whether the repair has asked all responsive peers for the key in vain.</summary>
+    public bool IsUnavailable(byte[] key) => _unavailableKeys.Contains(key);
+
     public void NoteMended() => _isMended = true;
 
     /// <summary>Suspends reclamation until the log has been mended again.</summary>
@@ -121,6 +132,7 @@ internal sealed class CorruptionReports
 
             (_problem, _isMended, _inventory) = (null, false, LossInventory.Empty);
             (_keys, _keyBytes, _hasUnlistedKeys) = (NoKeys, 0, false);
+            _unavailableKeys = NoKeys;
             return true;
         }
     }

@@ -65,7 +65,8 @@ internal readonly struct LostKeyAdmission(GroupReplica replica, GroupStateMachin
             catch (Exception failure) when (ReadFailures.Translate(replica, failure) is { } error)
             {
                 var isForIndex = failure is RecordCorruptException && read is { Index: not null, Keys.Writes: true };
-                return isForIndex ? error with { Message = error.Message.TrimEnd('.') + Remedy } : error;
+                var lacksRemedy = isForIndex && !ReadFailures.NamesLostKey(error);
+                return lacksRemedy ? error with { Message = error.Message.TrimEnd('.') + Remedy } : error;
             }
         }
 

@@ -1,3 +1,4 @@
+using KvStore.Shared.Errors;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 
@@ -6,12 +7,11 @@ namespace KvStore.Node.Replicas;
 /// <summary>Turns the exceptions of a replica's store into errors for callers.</summary>
 internal static class ReadFailures
 {
-    private const string UnreadableKeyStart = "the key ", UnreadableKeyEnd = " cannot be read: ";
-
     /// <summary>Whether the error, which another node or group may have relayed, names a corrupt key.</summary>
-    public static bool NamesUnreadableKey(NodeError error) =>
-        error.Message.Contains(UnreadableKeyStart, StringComparison.Ordinal)
-        && error.Message.Contains(UnreadableKeyEnd, StringComparison.Ordinal);
+    public static bool NamesUnreadableKey(NodeError error) => UnreadableKeys.IsUnreadable(error.Message);
+
+    /// <summary>Whether the error names a corrupt key whose repair is no longer expected.</summary>
+    public static bool NamesLostKey(NodeError error) => UnreadableKeys.IsLost(error.Message);
 
     /// <summary>
     /// Returns the caller's error for a failed read, and reports corruption to the replica. Returns null if the failure
@@ -33,10 +33,20 @@ internal static class ReadFailures
                 };
             case RecordCorruptException corruption:
                 replica.ReportCorruption(corruption);
-                return new NodeError(NodeErrorCode.Unavailable, corruption.Key.IsEmpty ? failure.Message
-                    : $"{UnreadableKeyStart}{KeyText.Of(corruption.Key.Span)}{UnreadableKeyEnd}{failure.Message}");
+                return new NodeError(NodeErrorCode.Unavailable, Describe(replica, corruption));
             default:
                 return null;
         }
+    }
+
+    private static string Describe(GroupReplica replica, RecordCorruptException corruption)
+    {
+        if (corruption.Key.IsEmpty) return corruption.Message;
+
+        // A follower may be cut off from the intact replicas, which its callers can still try.
+        var isLost = replica.View.IsLeader && replica.CorruptionReports.IsUnavailable(corruption.Key.ToArray());
+        var key = KeyText.Of(corruption.Key.Span);
+        return isLost ? UnreadableKeys.DescribeLost(key, corruption.Message)
+            : UnreadableKeys.Describe(key, corruption.Message);
     }
 }

@@ -74,7 +74,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, RequestContext
     {
         var mayChange = error is { OutcomeUnknown: false, Code: NodeErrorCode.NotLeader or NodeErrorCode.Unavailable };
         if (!_hasMetCorruption && ReadFailures.NamesUnreadableKey(error)) LeaveTimeForError();
-        if (!mayChange || _staysHere || time.Now >= _until) throw new NodeException(error);
+        if (!mayChange || _staysHere || time.Now >= _until || ReadFailures.NamesLostKey(error))
+            throw new NodeException(error);
         if (_group is { } group) ThrowIfIsolated(group);
         var isNews = error.LeaderNode != NodeId.None && error.LeaderNode != node.Id && error.LeaderNode != _hint;
         _hint = error.LeaderNode != node.Id ? error.LeaderNode : NodeId.None;

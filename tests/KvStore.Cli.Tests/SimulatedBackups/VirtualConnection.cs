@@ -76,6 +76,9 @@ internal sealed class VirtualConnection : IDisposable
     public MemoryChannel ChannelTo(NodeId node) =>
         new(() => _servers.GetValueOrDefault(World.MachineOf(node).Life));
 
+    /// <summary>Returns a client of a node's HTTP API. Use it only within <see cref="Run(Func{Task})"/>.</summary>
+    public HttpMessageInvoker HttpOf(VirtualNode node) => _servers[node.Life].Http;
+
     /// <summary>Nothing connects to this address.</summary>
     private static string AddressOf(NodeId node) => $"127.0.0.1:{node}";
 

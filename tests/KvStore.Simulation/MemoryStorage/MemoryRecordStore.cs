@@ -110,6 +110,19 @@ internal sealed class MemoryRecordStore : IRecordStore
         }
     }
 
+    /// <summary>Makes an intact record a placeholder, as the real engine does when it mends a corrupt one.</summary>
+    public void Lose(RecordId id)
+    {
+        lock (_lock)
+        {
+            byte[] record = [.. _records.Find(id)!];
+            foreach (ref var checksumByte in record.AsSpan(0, sizeof(uint))) checksumByte ^= byte.MaxValue;
+
+            Replace(id, record);
+            _corrupt.Add(id);
+        }
+    }
+
     public IReadOnlyList<LostRecord>? Mend(IsLive isNeeded, CancellationToken cancellation)
     {
         var corrupt = Records.FindAll(each => !StoredRecord.IsIntact(each.Record, each.Id));
