@@ -109,4 +109,7 @@ internal static partial class Log
         "This worker may not use the key {Key}, so it follows its own LockScope, and a worker with another scope can "
         + "hold the same job. Give its role the permission readwrite on that key.")]
     public static partial void LockScopeDenied(ILogger logger, string key);
+
+    [LoggerMessage(48, LogLevel.Warning, "Job {Key} is skipped for now, because its key is corrupt: {Reason}")]
+    public static partial void JobUnreadable(ILogger logger, string key, string reason);
 }

@@ -13,7 +13,8 @@ namespace KvStore.Server.Http.Endpoints;
 /// <summary>Serves the workers of the SDK's scheduler, with the same requests as those of a queue.</summary>
 internal static class JobRunEndpoints
 {
-    public static Task WaitAsync(HttpCall call) => WorkerRequests.WaitAsync(call, client => SourceOf(call, client));
+    public static Task WaitAsync(HttpCall call) =>
+        WorkerRequests.WaitAsync(call, TableOf(call).IndexPrefix, client => SourceOf(call, client));
 
     public static async Task TakeAsync(HttpCall call)
     {

@@ -72,7 +72,7 @@ internal static class QueueEndpoints
     }
 
     public static Task WaitAsync(HttpCall call) =>
-        WorkerRequests.WaitAsync(call, client => TableOf(call, client, new()));
+        WorkerRequests.WaitAsync(call, KeysOf(call.Target.Name).Ready, client => TableOf(call, client, new()));
 
     public static async Task TakeAsync(HttpCall call)
     {

@@ -29,6 +29,12 @@ internal sealed class SharedListings
         }
     }
 
+    /// <summary>Returns the jobs that takes at this node have found to be corrupt.</summary>
+    public UnreadableJobs UnreadableOf(string keyspace, string prefix)
+    {
+        lock (_listings) return HistoryOf((keyspace, prefix)).Unreadable;
+    }
+
     private SharedListing Count((string, string) key, int change)
     {
         lock (_listings)

@@ -29,12 +29,17 @@ internal static class WorkerRequests
             Compares = { parser.ReadConditions(json) }, Success = { json.Objects("then", parser.ReadOperation) },
         });
 
-    public static async Task WaitAsync<TJob>(HttpCall call, Func<KvClient, IJobSource<TJob>> open) where TJob : class
+    /// <param name="prefix">The prefix by which <see cref="SharedListings"/> knows the queue or the scheduler.</param>
+    public static async Task WaitAsync<TJob>(HttpCall call, string prefix, Func<KvClient, IJobSource<TJob>> open)
+        where TJob : class
     {
         var wait = TimeSpan.FromMilliseconds(call.Target.Number("waitMs", LockEndpoints.WaitMillisecondsMax) ?? 0);
         var client = call.CreateClient();
-        var isAvailable =
-            await new JobAvailability<TJob>(client, open(client)).WaitAsync(wait, call.Ended).ConfigureAwait(false);
+        var availability = new JobAvailability<TJob>(client, open(client))
+        {
+            Unreadable = call.Listings.UnreadableOf(call.Target.Keyspace, prefix),
+        };
+        var isAvailable = await availability.WaitAsync(wait, call.Ended).ConfigureAwait(false);
         await call.SendJsonAsync(json => json.WriteBoolean("available", isAvailable)).ConfigureAwait(false);
     }
 

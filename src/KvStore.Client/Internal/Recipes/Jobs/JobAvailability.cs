@@ -14,6 +14,9 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
     private readonly TimeProvider _time = client.Options.TimeProvider;
     private volatile TaskCompletionSource? _wake;
 
+    /// <summary>The jobs that do not count as available, because takes skip them.</summary>
+    public UnreadableJobs Unreadable { get; init; } = new(client.Options.TimeProvider);
+
     /// <returns>False if no job became available within <paramref name="wait"/>.</returns>
     public async Task<bool> WaitAsync(TimeSpan wait, CancellationToken cancellationToken)
     {
@@ -48,16 +51,11 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
     private async Task<(DateTimeOffset NextDue, bool HasStarted)> ScanAsync(CancellationToken cancellationToken)
     {
         var (now, nextDue, started) = (source.Clock.GetUtcNow(), DateTimeOffset.MaxValue, new List<string>());
-        var options = new KvScanOptions
-        {
-            PageSize = PageSize, Content = source.Content, Isolation = KvScanIsolation.PerRange,
-        };
         foreach (var prefix in source.Lists)
         {
-            await foreach (var entry in client.ScanAsync(KvRange.Prefix(prefix), options, cancellationToken)
+            await foreach (var job in JobScan.ListAsync(source, prefix, PageSize, Unreadable, cancellationToken)
                 .ConfigureAwait(false))
             {
-                if (source.Parse(entry) is not { } job) continue;
                 if (job.Due <= now && job.IsStarted)
                 {
                     started.Add(job.LockName);

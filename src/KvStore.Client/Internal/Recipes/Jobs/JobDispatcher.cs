@@ -246,11 +246,13 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         {
             jobs = await _source.StartAsync(claims).ConfigureAwait(false);
         }
-        catch (KvException e) when (claims.Count > 1 && e is KvInvalidArgumentException or KvResourceExhaustedException
-            && e is { OutcomeUnknown: false, Reason: not KvErrorReason.DiskFull })
+        catch (KvException e) when (claims.Count == 1 && UnreadableJobs.IsCauseOf(e))
         {
-            // The transaction may have been refused because large payloads exceeded its size limit, so start each half
-            // of the jobs separately.
+            _search.SkipUnreadable(claims[0].Candidate, e);
+            return;
+        }
+        catch (KvException e) when (claims.Count > 1 && (MayBeTooLarge(e) || UnreadableJobs.IsCauseOf(e)))
+        {
             foreach (var half in claims.Chunk((claims.Count + 1) / 2))
                 await StartAsync([.. half], unused).ConfigureAwait(false);
             return;
@@ -277,6 +279,11 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         }
         await Task.WhenAll(undelivered.Select(job => job.PutBackAsync())).ConfigureAwait(false);
     }
+
+    /// <summary>Whether large payloads may have exceeded the size limit of a transaction.</summary>
+    private static bool MayBeTooLarge(KvException error) =>
+        error is KvInvalidArgumentException or KvResourceExhaustedException
+        && error is { OutcomeUnknown: false, Reason: not KvErrorReason.DiskFull };
 
     /// <summary>
     /// Waits until a job may have become available, a caller's wait has timed out, or no caller is waiting any more.

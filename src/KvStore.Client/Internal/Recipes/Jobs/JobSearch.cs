@@ -116,6 +116,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             _hasBacklog = _candidates.Count > 0;
             _isSweeping &= next[^1].IsStarted || _unchecked.Count > 0;
             _pass.Tried.UnionWith(next.Select(job => job.Identity));
+            next.RemoveAll(_history.Unreadable.Contains);
             next = [.. next.DistinctBy(job => job.LockName).Where(job => !locks.Holds(job.LockName) && Reserve(job))];
             if (next.FindLast(job => !job.IsStarted) is { } last) _history.Streak = last.Streak;
             if (next.Count > 0) return next;
@@ -127,6 +128,13 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     {
         _pass.Tried.Remove(job.Identity);
         Sweep();
+    }
+
+    /// <summary>Omits a job for a while, because its key is corrupt.</summary>
+    public void SkipUnreadable(JobCandidate job, KvException cause)
+    {
+        _history.Unreadable.Add(job);
+        Log.JobUnreadable(new RecipeEnvironment(source.Client).Log, job.LockName, cause.Message);
     }
 
     /// <summary>Records that another client holds the lock of a job that had not been started.</summary>
@@ -181,12 +189,30 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         if (first >= 0)
         {
             var unloaded = _candidates.Skip(first).TakeWhile(job => !job.IsLoaded).Take(LoadSize).ToList();
-            foreach (var job in await source.LoadAsync(unloaded).ConfigureAwait(false))
+            foreach (var job in await LoadAsync(unloaded).ConfigureAwait(false))
                 _candidates[first++] = job with { IsLoaded = true };
         }
         var next = _candidates.Take(count).TakeWhile(job => job.IsLoaded).ToList();
         _candidates.RemoveRange(0, next.Count);
         return next;
+    }
+
+    /// <summary>Loads the jobs, and skips those whose keys are corrupt.</summary>
+    private async Task<IEnumerable<JobCandidate>> LoadAsync(List<JobCandidate> jobs)
+    {
+        try
+        {
+            return await source.LoadAsync(jobs).ConfigureAwait(false);
+        }
+        catch (KvException e) when (UnreadableJobs.IsCauseOf(e))
+        {
+            if (jobs.Count > 1)
+                return (await Task.WhenAll(jobs.Select(job => LoadAsync([job]))).ConfigureAwait(false))
+                    .SelectMany(loaded => loaded);
+
+            SkipUnreadable(jobs[0], e);
+            return jobs;
+        }
     }
 
     private async Task ListAsync()
@@ -245,13 +271,9 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         var (now, fresh) = (source.Clock.GetUtcNow(), new List<JobCandidate>());
         // Request 50% more keys than are needed, because the first jobs of the list may already be running, and running
         // jobs do not count as candidates.
-        var options = new KvScanOptions
+        var jobs = JobScan.ListAsync(source, prefix, window + (window / 2), _history.Unreadable, default);
+        await foreach (var job in jobs.ConfigureAwait(false))
         {
-            PageSize = window + (window / 2), Content = source.Content, Isolation = KvScanIsolation.PerRange,
-        };
-        await foreach (var entry in source.Client.ScanAsync(KvRange.Prefix(prefix), options).ConfigureAwait(false))
-        {
-            if (source.Parse(entry) is not { } job) continue;
             if (job.Due > now)
             {
                 if (job.Due < NextDue) NextDue = job.Due;

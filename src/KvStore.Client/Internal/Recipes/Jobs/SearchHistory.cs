@@ -19,6 +19,8 @@ internal sealed class SearchHistory(TimeProvider time)
     /// </summary>
     public int Streak { get => _streak; set => _streak = value; }
 
+    public UnreadableJobs Unreadable { get; } = new(time);
+
     /// <summary>Returns true, to one caller, if no sweep has started within the interval.</summary>
     public bool TryClaimSweep(TimeSpan interval)
     {
