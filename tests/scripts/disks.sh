@@ -6,7 +6,8 @@ set -euo pipefail
 
 case $* in
   "")
-    "$root/tools/simulate" disks --from 1 --runs 12
+    "$root/tools/simulate" disks --from 1 --runs 11
+    "$root/tools/simulate" disks --crash --runs 1
     # In this case, a transient read error changes which pages a start mends.
     "$root/tools/simulate" disks --from 100803 --runs 1
     ;;

@@ -32,6 +32,8 @@ internal static class DisksCommand
         [.. Enum.GetValues<DiskFaultKind>()], "Runs only the cases that have just this kind of fault");
     private static readonly Option<int?> AtOnceOption = Line.OptionalNumber("--at-once", 1, 128,
         $"Runs only the cases whose limit on the faults at once is from this number to {AtOnceSpread} times as many");
+    private static readonly Option<bool> CrashOption =
+        Line.Flag("--crash", "Runs only the cases that corrupt recent batches of the WALs after a crash of all nodes");
     private static readonly PlantOption Plant = new(Line);
 
     public static int Run(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
@@ -76,10 +78,13 @@ internal static class DisksCommand
     {
         var (file, age) = (parsed.GetValue(FileOption), parsed.GetValue(AgeOption));
         var (fault, atOnce) = (parsed.GetValue(FaultOption), parsed.GetValue(AtOnceOption));
+        var crashes = parsed.GetValue(CrashOption);
+        if (crashes && file is not null) throw new UsageException("--crash and --file together select no seed");
         if (atOnce > CaseSetup.OtherFaultsAtOnceMax && fault is not (null or DiskFaultKind.FlippedBit))
             throw new UsageException($"--at-once {atOnce}: expected at most {CaseSetup.OtherFaultsAtOnceMax} for {fault}");
 
         return seed => ClusterCase.SetupOf(seed) is var setup
+            && (!crashes || setup.CrashesWithIdleGroups)
             && (file is null || setup.Focus == file)
             && (age is null || setup.Age == age)
             && (fault is null || setup.OnlyFault == fault)
