@@ -53,9 +53,11 @@ internal sealed class Http2Connection : IDisposable
     /// <summary>Returns the value of a header in a block of plain literals, or nothing if it is missing.</summary>
     public static ReadOnlySpan<byte> HeaderOf(ReadOnlySpan<byte> block, ReadOnlySpan<byte> name)
     {
-        if (block.IndexOf(name) is not (>= 0 and var start)) return [];
+        // The name's length distinguishes "grpc-status" from "grpc-status-details-bin".
+        ReadOnlySpan<byte> literal = [(byte)name.Length, .. name];
+        if (block.IndexOf(literal) is not (>= 0 and var start)) return [];
 
-        var position = start + name.Length;
+        var position = start + literal.Length;
         int length = block[position++];
         for (var (shift, continues) = (0, length == 0x7F); continues; shift += 7)
         {
