@@ -40,19 +40,7 @@ internal sealed class ChangeFeedRun
         + $"consumers, {_world.Now.TotalSeconds:F1} s, trace {_world.TraceHash:x16}";
 
     /// <summary>Returns the first violation, or null.</summary>
-    public async Task<string?> RunAsync()
-    {
-        _world.Clock.After(RunMax, () => _world.Findings.Report(ProgressCheck.Name, "the run does not finish"));
-        try
-        {
-            await _world.DriveAsync(RunPhasesAsync());
-            return _world.FirstFinding is { } finding ? $"{finding.Check}: {finding.Message}" : null;
-        }
-        catch (Exception e)
-        {
-            return e.ToString();
-        }
-    }
+    public Task<string?> RunAsync() => _world.CheckAsync(RunPhasesAsync, RunMax);
 
     /// <summary>Each branch is a colocation unit, so a range can begin at it.</summary>
     private static IEnumerable<string> BranchesOf(string bank) =>

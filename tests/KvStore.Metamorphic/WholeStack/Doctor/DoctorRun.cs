@@ -44,15 +44,9 @@ internal sealed class DoctorRun
     /// <summary>Returns the first violation, or null.</summary>
     public async Task<string?> RunAsync()
     {
-        _world.Clock.After(RunMax, () => _world.Findings.Report(ProgressCheck.Name, "the run does not finish"));
         try
         {
-            await _world.DriveAsync(RunPhasesAsync());
-            return _world.FirstFinding is { } finding ? $"{finding.Check}: {finding.Message}" : null;
-        }
-        catch (Exception e)
-        {
-            return e is ViolationException ? e.Message : e.ToString();
+            return await _world.CheckAsync(RunPhasesAsync, RunMax);
         }
         finally
         {

@@ -47,19 +47,7 @@ internal sealed class OverloadRun
         + $"refusals, modest calls up to {_slowestModest.TotalMilliseconds:F0} ms, trace {_world.TraceHash:x16}";
 
     /// <summary>Returns the first violation, or null.</summary>
-    public async Task<string?> RunAsync()
-    {
-        _world.Clock.After(RunMax, () => _world.Findings.Report(ProgressCheck.Name, "the run does not finish"));
-        try
-        {
-            await _world.DriveAsync(RunPhasesAsync());
-            return _world.FirstFinding is { } finding ? $"{finding.Check}: {finding.Message}" : null;
-        }
-        catch (Exception e)
-        {
-            return e is ViolationException ? e.Message : e.ToString();
-        }
-    }
+    public Task<string?> RunAsync() => _world.CheckAsync(RunPhasesAsync, RunMax);
 
     private static void Require(bool holds, string violation)
     {

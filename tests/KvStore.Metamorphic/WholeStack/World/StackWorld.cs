@@ -102,6 +102,21 @@ internal sealed class StackWorld
 
     public KvClient Connect(Site site) => KvClient.Create(site.Endpoints(), Attach(new(), Application));
 
+    /// <summary>Drives a run that must finish within the limit, and returns its first violation, or null.</summary>
+    public async Task<string?> CheckAsync(Func<Task> run, TimeSpan limit)
+    {
+        Clock.After(limit, () => Findings.Report(ProgressCheck.Name, "the run does not finish"));
+        try
+        {
+            await DriveAsync(run());
+            return FirstFinding is { } finding ? $"{finding.Check}: {finding.Message}" : null;
+        }
+        catch (Exception e)
+        {
+            return e is ViolationException ? e.Message : e.ToString();
+        }
+    }
+
     /// <summary>
     /// Runs the simulation until the task is complete or a check has failed. The thread pool has one worker, and the
     /// simulator takes a step only when the pool has no other work, so the seed decides the order of everything.
