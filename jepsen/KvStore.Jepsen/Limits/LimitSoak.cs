@@ -83,8 +83,8 @@ internal static class LimitSoak
         [
             new BodyShapes(), new TransactionShapes(), new WatchStreams(), new KeyedPatches(), new UpdateSizes(),
             new HttpBatches(), new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponseSizes(),
-            new QueuedWrites(), new SlowReaders(), new Watches(), new History(), new SnapshotHolds(),
-            new SpreadPrefixes(), new IndexSizes(), new Keyspaces(), new Ranges(), new Sessions(),
+            new QueuedWrites(), new RunningCalls(), new SlowReaders(), new Watches(), new History(),
+            new SnapshotHolds(), new SpreadPrefixes(), new IndexSizes(), new Keyspaces(), new Ranges(), new Sessions(),
             new IdempotencyKeys(), new Locks(), new Leases(),
         ];
         // By default, only a full-size round tests the limit on the number of ranges. Reaching that limit takes minutes

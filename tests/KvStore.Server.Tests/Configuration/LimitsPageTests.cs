@@ -114,6 +114,9 @@ public sealed class LimitsPageTests
             Size(node.WatchQueueBytesMax), "Slow watches catch up from the history later.");
         yield return ("Queued writes per group",
             $"{settings.QueueMebibytesMax} MiB (`QueueMebibytesMax`)", Exhausted);
+        yield return ("Running calls on keys per node",
+            "[Adapts to their latency](../internals/decisions/admission.md#overload)",
+            "Further calls wait, or fail with `RESOURCE_EXHAUSTED`.");
         yield return ("Client sessions and their results per group",
             $"{settings.SessionMebibytesMax} MiB (`SessionMebibytesMax`, at most "
             + $"{Count(StateSizeLimits.SessionMebibytesMax)})",
