@@ -20,7 +20,10 @@ internal sealed class EtcdCalls(CallMetrics metrics) : PipelineStage(StageScope.
             var (began, code) = (Begin(counts, call.Context), StatusCode.OK);
             try
             {
-                return await next(call).ConfigureAwait(false);
+                var response = await next(call).ConfigureAwait(false);
+                if (call.Context.Request.Refusal is { } refusal)
+                    call.Context.Request.Refusal = Translate(refusal, call.Context, out code) ?? refusal;
+                return response;
             }
             catch (Exception e) when (Translate(e, call.Context, out code) is { } translated)
             {

@@ -86,7 +86,9 @@ internal sealed class GatewayMethods(GatewayAdmission admission) : IApiTransport
         try
         {
             var single = isDuplex ? null : await requests.ReadSingleAsync().ConfigureAwait(false);
-            return await handler(new(context, single, isDuplex ? requests : null, responses)).ConfigureAwait(false);
+            var call = new ApiCall<TRequest, TResponse>(context, single, isDuplex ? requests : null, responses);
+            var response = await handler(call).ConfigureAwait(false);
+            return context.Request.Refusal is { } refusal ? throw refusal : response;
         }
         finally
         {

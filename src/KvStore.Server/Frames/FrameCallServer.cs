@@ -71,7 +71,8 @@ internal sealed class FrameCallServer(MemoryBudget budget, OpenStreams open, Lar
             var bytes = call.Request.Request;
             if (bytes.Length > GrpcRequestBody.UnexaminedBytesMax)
                 new ParsingMemory(memory.Request).Add(ParsedSize.Of(method.FullName, new(bytes.Memory)));
-            var response = (await handler(new(context, wire.RequestMarshaller.Parse(bytes))).ConfigureAwait(false))!;
+            var response = await handler(new(context, wire.RequestMarshaller.Parse(bytes))).ConfigureAwait(false)
+                ?? throw request.Refusal!;
             var size = ((IMessage)response).CalculateSize();
             if (size < Peer.FrameBytesLimit)
                 call.Reply(new ForwardedReply { Response = wire.ResponseMarshaller.Serialize(response, size) });

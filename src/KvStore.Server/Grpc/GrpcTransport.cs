@@ -1,8 +1,11 @@
+using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Server.Http;
 using KvStore.Server.Methods;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace KvStore.Server.Grpc;
 
@@ -35,30 +38,49 @@ internal sealed class GrpcTransport : IApiTransport
     {
         if (wire.Type == MethodType.Unary)
             _services.AddMethod(wire, (TRequest request, ServerCallContext call) =>
-                ServeAsync(handler, new(ContextOf(method, call), request)));
+                ServeAsync(wire, handler, new(ContextOf(method, call), request)));
         else if (wire.Type == MethodType.ServerStreaming)
             _services.AddMethod(wire,
                 (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext call) =>
-                    ServeAsync(handler, new(ContextOf(method, call), request, null, responses)));
+                    ServeAsync(wire, handler, new(ContextOf(method, call), request, null, responses)));
         else
             _services.AddMethod(wire,
                 (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
                     ServerCallContext call) =>
-                    ServeAsync(handler, new(ContextOf(method, call), null, requests, responses)));
+                    ServeAsync(wire, handler, new(ContextOf(method, call), null, requests, responses)));
     }
 
-    private static async Task<TResponse> ServeAsync<TRequest, TResponse>(CallHandler<TRequest, TResponse> handler,
-        ApiCall<TRequest, TResponse> call)
+    private static async Task<TResponse> ServeAsync<TRequest, TResponse>(Method<TRequest, TResponse> wire,
+        CallHandler<TRequest, TResponse> handler, ApiCall<TRequest, TResponse> call)
         where TRequest : class
         where TResponse : class
     {
         try
         {
-            return (await handler(call).ConfigureAwait(false))!;
+            var response = await handler(call).ConfigureAwait(false);
+            if (call.Context.Request.Refusal is not { } refusal) return response!;
+
+            Refuse((HttpExchange)call.Context.Request, ErrorOf(refusal, call.Context)!);
+            return wire.ResponseMarshaller.Parse(ByteString.Empty);
         }
         catch (Exception e) when (ErrorOf(e, call.Context) is { } error && error != e)
         {
             throw error;
         }
+    }
+
+    /// <summary>
+    /// Fails a unary call without an exception. The gRPC server then requires a response message, which is discarded
+    /// here, because the retry policy of a gRPC client applies only to a response that consists of its trailers.
+    /// </summary>
+    private static void Refuse(HttpExchange exchange, RpcException error)
+    {
+        var call = exchange.GrpcCall!;
+        call.Status = error.Status;
+        foreach (var trailer in error.Trailers) call.ResponseTrailers.Add(trailer);
+
+        var discarded = new StreamResponseBodyFeature(Stream.Null);
+        exchange.Http.Features.Set<IHttpResponseBodyFeature>(discarded);
+        exchange.OnCompleted(static body => ((StreamResponseBodyFeature)body).CompleteAsync(), discarded);
     }
 }

@@ -68,6 +68,12 @@ internal sealed class HttpApi(KvStoreServerOptions options, RequestPipeline pipe
             {
                 throw new ProblemException(problem with { Error = problem.Error with { OutcomeUnknown = true } });
             }
+
+            if (exchange.Refusal is NodeException refused)
+            {
+                exchange.Failures?.Returned.Add(refused.Error);
+                Fail(exchange, refused, operation, mayWrite);
+            }
         }
         catch (Exception e)
         {

@@ -19,8 +19,7 @@ internal sealed class AdmissionController : IDisposable
     private const int TargetsUntilFull = 5;
 
     /// <summary>
-    /// Refusing a request costs more than serving a few calls. A smaller request therefore waits longer, which slows
-    /// its caller down at no cost.
+    /// Refusing a small request saves little work. It therefore waits longer, which also slows its caller down.
     /// </summary>
     private const int LargeRequestCalls = 8;
 

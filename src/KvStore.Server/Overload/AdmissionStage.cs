@@ -49,7 +49,11 @@ internal sealed class AdmissionStage(AdmissionController controller) : PipelineS
     {
         var bytes = (call.Request as IMessage)?.CalculateSize() ?? 0;
         var decision = await controller.EnterAsync(call.Context, CallCost.Of(calls: 1, bytes)).ConfigureAwait(false);
-        var permit = decision.Permit ?? throw new NodeException(decision.Refusal!);
+        if (decision.Permit is not { } permit)
+        {
+            call.Context.Request.Refusal = new NodeException(decision.Refusal!);
+            return default;
+        }
 
         var outcome = WorkOutcome.Unmeasured;
         try

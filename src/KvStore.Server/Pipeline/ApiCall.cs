@@ -10,5 +10,8 @@ namespace KvStore.Server.Pipeline;
 internal readonly record struct ApiCall<TRequest, TResponse>(RequestContext Context, TRequest? Request,
     IAsyncStreamReader<TRequest>? Requests = null, IServerStreamWriter<TResponse>? Responses = null);
 
-/// <summary>Serves a call. The result is the response of a unary gRPC call, and null for every other call.</summary>
+/// <summary>
+/// Serves a call. The result is the response of a unary gRPC call, and null for every other call. It is also null if
+/// the request has a <see cref="IncomingRequest.Refusal"/>, which the transport must report.
+/// </summary>
 internal delegate Task<TResponse?> CallHandler<TRequest, TResponse>(ApiCall<TRequest, TResponse> call);

@@ -49,6 +49,12 @@ internal abstract class IncomingRequest
     /// <summary>The leader that has served the last forwarded call of this request, if there was one.</summary>
     public (GroupId Group, NodeId Leader) ForwardedTo { get; set; }
 
+    /// <summary>
+    /// The error of a request that the admission control has refused. Its handler returns null instead of throwing it,
+    /// because passing an exception through the stages costs more than serving a small call.
+    /// </summary>
+    public Exception? Refusal { get; set; }
+
     public bool IsForwarded => Header(ForwardedHeader) is not null;
 
     /// <summary>Whether the request is part of a batch that has passed the admission control.</summary>

@@ -80,6 +80,7 @@ internal sealed class NodeServer : IApiTransport, IDisposable
         var response = await handler(new(call.Context, call.Request is null ? null : requests.Decode(call.Request),
             call.Requests is null ? null : new DecodingReader<TRequest>(call.Requests, requests, static read => read),
             call.Responses is null ? null : new EncodingWriter<TResponse>(call.Responses, responses)));
+        if (call.Context.Request.Refusal is { } refusal) throw refusal;
         return response is null ? null : responses.Encode(response);
     });
 

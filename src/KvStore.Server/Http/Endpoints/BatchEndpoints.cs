@@ -19,7 +19,7 @@ internal static class BatchEndpoints
         try
         {
             if (await TryStartAsync(call, batch).ConfigureAwait(false) is { } refusal)
-                Refuse(call, refusal);
+                call.Exchange.Refusal = new NodeException(refusal);
             else
                 await batch.SendResponsesAsync().ConfigureAwait(false);
         }
@@ -60,13 +60,6 @@ internal static class BatchEndpoints
 
         batch.Start(items, permit);
         return null;
-    }
-
-    /// <summary>An overloaded node refuses many batches, so it avoids the cost of an exception.</summary>
-    private static void Refuse(HttpCall call, NodeError refusal)
-    {
-        call.Exchange.Failures?.Returned.Add(refusal);
-        new Problem(refusal).Send(call.Exchange);
     }
 
     /// <summary>Ignoring the key would let a repeated batch apply its writes twice.</summary>
