@@ -35,8 +35,10 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>Whether the node is overloaded or enforces a rate limit, so that fewer attempts would help.</summary>
     public bool IsThrottling => Code == ErrorCode.ResourceExhausted && RetryAfter > TimeSpan.Zero && !OutcomeUnknown
         && !LacksSpace && Reason != KvErrorReason.LeaseTableFull && Reported is not { Index.Length: > 0 };
-    /// <summary>Whether the call needs a key that is corrupt on all replicas, so that an operator must act.</summary>
-    public bool NeedsLostKey => Code == ErrorCode.Unavailable && UnreadableKeys.IsLost(Message);
+    /// <summary>Whether the call needs a key of which no responsive replica has an intact copy.</summary>
+    public bool NeedsLostKey => Code == ErrorCode.Unavailable && !MayBeOfOtherCall && UnreadableKeys.IsLost(Message);
+    /// <summary>Whether another call of the same batch may have caused the failure.</summary>
+    public bool MayBeOfOtherCall { get; init; }
     /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
     /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>

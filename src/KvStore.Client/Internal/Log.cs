@@ -110,6 +110,6 @@ internal static partial class Log
         + "hold the same job. Give its role the permission readwrite on that key.")]
     public static partial void LockScopeDenied(ILogger logger, string key);
 
-    [LoggerMessage(48, LogLevel.Warning, "Job {Key} is skipped for now, because its key is corrupt: {Reason}")]
-    public static partial void JobUnreadable(ILogger logger, string key, string reason);
+    [LoggerMessage(48, LogLevel.Warning, "Job {Job} is skipped for a minute, because its key is lost: {Reason}")]
+    public static partial void JobUnreadable(ILogger logger, string job, string reason);
 }

@@ -29,8 +29,8 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
     /// <summary>Failing reads are slow, so the number of rounds between two attempts doubles up to this one.</summary>
     private const int RoundsPerRereadMax = 64;
     /// <summary>
-    /// From this round on, calls that need a lost record are not retried. The earlier pauses add up to more than a
-    /// call's default timeout, so retries still hide a short outage of a disk or a peer.
+    /// After this many rounds that have left the same records missing, calls that need one are not retried. The pauses
+    /// add up to more than a call's default timeout, so retries still hide a short outage of a disk or a peer.
     /// </summary>
     private const int RoundsUntilUnavailable = 7;
     /// <summary>A report that names no record causes another scan of the log at most this often.</summary>
@@ -52,6 +52,7 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
     private int _loggedUnavailable;
     /// <summary>The number of consecutive rounds that began with lost records.</summary>
     private int _roundsWithLoss;
+    private int _roundsWithoutProgress;
 
     private enum RoundOutcome { Ended, Advanced, Waiting }
 
@@ -116,6 +117,8 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
     private async Task<RoundOutcome> RunRoundAsync()
     {
         if (IsObsolete || await ListWantedAsync() is not { } wanted) return RoundOutcome.Ended;
+        var earlierRounds = _roundsWithoutProgress;
+        _roundsWithoutProgress = 0;
         if (wanted.Count == 0) return Finish();
 
         var before = wanted.Count;
@@ -124,8 +127,9 @@ internal sealed class ReplicaRepair(ReplicaApplier applier, RepairServices servi
 
         if (wanted.Count != _loggedUnavailable)
             RepairLogMessages.RecordsUnavailable(services.Logger, _replica.Group, _replica.Id, wanted.Count);
+        _roundsWithoutProgress = wanted.Count == _loggedUnavailable ? earlierRounds + 1 : 1;
         _loggedUnavailable = wanted.Count;
-        if (_roundsWithLoss >= RoundsUntilUnavailable) _reports.NoteUnavailable();
+        if (_roundsWithoutProgress >= RoundsUntilUnavailable) _reports.NoteUnavailable();
         if (!_store.Repair.IsDurable) services.Maintenance.WantCheckpoint(applier);
         return RoundOutcome.Waiting;
     }

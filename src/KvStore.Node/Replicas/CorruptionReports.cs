@@ -110,7 +110,7 @@ internal sealed class CorruptionReports
             if (!_hasUntakenNews) _unavailableKeys = _keys;
     }
 
-    /// <summary>Whether the repair has asked all responsive peers for the key in vain.</summary>
+    /// <summary>Whether no responsive peer has supplied the key.</summary>
     public bool IsUnavailable(byte[] key) => _unavailableKeys.Contains(key);
 
     public void NoteMended() => _isMended = true;

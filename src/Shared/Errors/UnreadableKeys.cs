@@ -13,7 +13,7 @@ internal static class UnreadableKeys
 
     /// <summary>Describes a key that the repair has failed to fetch for so long that a retry is useless.</summary>
     public static string DescribeLost(string key, string cause) => $"{Describe(key, cause)}{NoCopy}. Start all nodes. "
-        + "If the error remains, run kvctl replica lost-keys, and then kvctl replica accept-loss";
+        + "If the error remains, run kvctl replica lost-keys, and then kvctl replica accept-loss to delete the key";
 
     public static bool IsUnreadable(string message) =>
         message.Contains(Start, StringComparison.Ordinal) && message.Contains(End, StringComparison.Ordinal);

@@ -37,6 +37,24 @@ public sealed class LostIndexedKeyCallTests
         scene.AssertListedAsLost(Lost);
     }
 
+    [Scenario]
+    public void A_get_of_a_lost_key_fails_no_other_get_of_its_batch()
+    {
+        using var scene = new LostKeyScene();
+        scene.Run(() => scene.Client.PutAsync(Lost, User).AsTask());
+        scene.Lose(Lost);
+
+        scene.RunPromptly(async () =>
+        {
+            var before = Enumerable.Range(0, 4).Select(n => scene.Client.GetAsync($"users/a{n}").AsTask()).ToList();
+            var lost = scene.Client.GetAsync(Lost).AsTask();
+            var after = Enumerable.Range(0, 4).Select(n => scene.Client.GetAsync($"users/z{n}").AsTask()).ToList();
+
+            await AssertRefusedAsync(lost);
+            Assert.All(await Task.WhenAll(before.Concat(after)), entry => Assert.Null(entry));
+        });
+    }
+
     [Scenario(IsLong = true)]
     public void A_build_that_waits_for_a_lost_key_logs_the_remedy_and_blocks_no_other_key()
     {
@@ -52,9 +70,9 @@ public sealed class LostIndexedKeyCallTests
             scene.Log.Records.Last(record => record.Message.Contains("is delayed", StringComparison.Ordinal)).Message);
     }
 
-    private static async Task AssertRefusedAsync(Task write)
+    private static async Task AssertRefusedAsync(Task call)
     {
-        var refusal = await Assert.ThrowsAnyAsync<KvException>(() => write);
+        var refusal = await Assert.ThrowsAnyAsync<KvException>(() => call);
 
         Assert.False(refusal.OutcomeUnknown);
         AssertNamesRemedy(refusal.Message);

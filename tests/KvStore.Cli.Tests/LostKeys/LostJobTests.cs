@@ -42,6 +42,18 @@ public sealed class LostJobTests : IDisposable
     }
 
     [Scenario]
+    public void A_worker_runs_the_schedules_behind_a_lost_one()
+    {
+        ScheduleAll();
+        _scene.Lose("scheduler/s/jobs/a");
+
+        _scene.RunPromptly(async () =>
+        {
+            foreach (var job in Jobs[1..]) Assert.Equal(job, (await Scheduler.TryTakeAsync())?.Job);
+        });
+    }
+
+    [Scenario(IsLong = true)]
     public void An_HTTP_worker_runs_the_schedules_behind_a_lost_one_and_then_waits()
     {
         const string Lost = "scheduler/s/jobs/a";

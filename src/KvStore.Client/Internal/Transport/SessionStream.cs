@@ -237,7 +237,12 @@ internal sealed class SessionStream
         if (_bulk is not null
             && _failed.TrueForAll(static each => each.Failure.Code is ErrorCode.NotLeader or ErrorCode.EpochNotMatch))
             _bulk.Add(now - before);
-        foreach (var (operation, failure) in _failed) _dispatcher.OnFailure(operation, failure);
+        foreach (var (operation, failure) in _failed)
+        {
+            // One lost key fails a whole batch. The retries have different pauses, and so separate its calls.
+            var isAmbiguous = _failed.Count > 1 && failure.NeedsLostKey;
+            _dispatcher.OnFailure(operation, isAmbiguous ? failure with { MayBeOfOtherCall = true } : failure);
+        }
         _failed.Clear();
     }
 

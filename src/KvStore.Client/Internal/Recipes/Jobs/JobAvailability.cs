@@ -56,7 +56,7 @@ internal sealed class JobAvailability<TJob>(KvClient client, IJobSource<TJob> so
             await foreach (var job in JobScan.ListAsync(source, prefix, PageSize, Unreadable, cancellationToken)
                 .ConfigureAwait(false))
             {
-                if (job.Due <= now && job.IsStarted)
+                if (job.Due <= now && (job.IsStarted || job.LacksValue))
                 {
                     started.Add(job.LockName);
                     continue;

@@ -24,6 +24,9 @@ internal sealed record JobCandidate(KvEntry Entry, string LockName, DateTimeOffs
     /// <summary>The value of <see cref="SearchHistory.Streak"/> once this job has been tried.</summary>
     public int Streak { get; init; }
 
+    /// <summary>Whether the scan had to omit the value, so that the job may have been started after all.</summary>
+    public bool LacksValue { get; init; }
+
     /// <summary>Whether <see cref="IJobSource{TJob}.LoadAsync"/> has prepared the candidate.</summary>
     public bool IsLoaded { get; init; }
 

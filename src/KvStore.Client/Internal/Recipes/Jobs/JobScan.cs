@@ -21,7 +21,7 @@ internal static class JobScan
         KvBytes? last = null;
         while (true)
         {
-            var rest = last is { } key ? new KvRange((byte[])[.. key.Span, 0], keys.End) : keys;
+            var rest = last is { } key ? new KvRange(KvRange.Single(key).End, keys.End) : keys;
             var scan = source.Client.ScanAsync(rest, options, cancellationToken).GetAsyncEnumerator(cancellationToken);
             await using var close = scan.ConfigureAwait(false);
             while (true)
@@ -37,7 +37,8 @@ internal static class JobScan
                 }
 
                 last = scan.Current.Key;
-                if (source.Parse(scan.Current) is { } job && !unreadable.Contains(job)) yield return job;
+                if (source.Parse(scan.Current) is not { } job || unreadable.Contains(job)) continue;
+                yield return options.Content == source.Content ? job : job with { LacksValue = true };
             }
         }
     }

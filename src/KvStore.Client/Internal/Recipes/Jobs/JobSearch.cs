@@ -206,12 +206,15 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         }
         catch (KvException e) when (UnreadableJobs.IsCauseOf(e))
         {
-            if (jobs.Count > 1)
-                return (await Task.WhenAll(jobs.Select(job => LoadAsync([job]))).ConfigureAwait(false))
-                    .SelectMany(loaded => loaded);
+            if (jobs is [var only])
+            {
+                SkipUnreadable(only, e);
+                return jobs;
+            }
 
-            SkipUnreadable(jobs[0], e);
-            return jobs;
+            List<JobCandidate> loaded = [];
+            foreach (var job in jobs) loaded.AddRange(await LoadAsync([job]).ConfigureAwait(false));
+            return loaded;
         }
     }
 

@@ -13,9 +13,8 @@ internal sealed class UnreadableJobs(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<(KvBytes Key, ulong Revision), long> _failedAt = [];
 
-    /// <summary>Whether a call has had no effect because of a corrupt key.</summary>
-    public static bool IsCauseOf(KvException error) =>
-        !error.OutcomeUnknown && UnreadableKeys.IsUnreadable(error.Message);
+    /// <summary>Whether a call has had no effect because of a key that the replicas cannot repair.</summary>
+    public static bool IsCauseOf(KvException error) => !error.OutcomeUnknown && UnreadableKeys.IsLost(error.Message);
 
     public void Add(JobCandidate job)
     {
