@@ -19,7 +19,7 @@ internal sealed class AdmissionController : IDisposable
     private const int TargetsUntilFull = 5;
 
     /// <summary>
-    /// Refusing a small request saves little work. It therefore waits longer, which also slows its caller down.
+    /// Refusing a small request saves little work. Such a request waits longer, which slows its caller down.
     /// </summary>
     private const int LargeRequestCalls = 8;
 

@@ -11,6 +11,7 @@ internal abstract class PipelineStage(StageScope scope)
     /// <summary>
     /// Returns a handler that runs this stage around the next one. It returns <paramref name="next"/> for a method that
     /// the stage does not concern. It is called when a method is first used, possibly by several threads at once.
+    /// A handler can return without having served its call (<see cref="CallHandler{TRequest, TResponse}"/>).
     /// </summary>
     public abstract CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next)

@@ -71,9 +71,9 @@ internal static class CommandResponses
             {
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
-        // These limits are not an overload. With a retry delay, the SDKs would also slow their other calls down.
+        // The next log entry has room again. With a retry delay, the SDKs would also slow their other calls down.
         CommandStatus.ResourceExhausted when result.ReadRefusal()?.Cause is RefusalCode.EntryResultsTooLarge
-            or RefusalCode.EntryUpdatesFull or RefusalCode.EntryIndexWorkFull or RefusalCode.TooManyIdempotencyKeys =>
+            or RefusalCode.EntryUpdatesFull or RefusalCode.EntryIndexWorkFull =>
             NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result, "the write exceeds a limit of its group"),
         CommandStatus.ResourceExhausted when result.Response is { Length: > 0 } =>
             NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result, "the group is overloaded") with

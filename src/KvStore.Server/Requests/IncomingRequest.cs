@@ -50,7 +50,7 @@ internal abstract class IncomingRequest
     public (GroupId Group, NodeId Leader) ForwardedTo { get; set; }
 
     /// <summary>
-    /// The error of a request that the admission control has refused. Its handler returns null instead of throwing it,
+    /// The error of a request that the admission control has refused. The admission stage sets it and returns null,
     /// because passing an exception through the stages costs more than serving a small call.
     /// </summary>
     public Exception? Refusal { get; set; }

@@ -28,6 +28,8 @@ internal sealed class BulkCalls(BulkThrottle throttle) : PipelineStage(StageScop
         CallHandler<TRequest, TResponse> next)
     {
         var response = await next(call).ConfigureAwait(false);
+        if (call.Context.Request.Refusal is not null) return response;
+
         // The response must arrive well before the call's deadline, or the client would repeat the write.
         var half = CallTimeLimit.Left(call.Context) / 2;
         await throttle.ObeyLimitAsync(((IMessage)call.Request!).CalculateSize(),

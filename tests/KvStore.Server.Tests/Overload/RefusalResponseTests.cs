@@ -21,7 +21,6 @@ public sealed class RefusalResponseTests
     {
         await using var node = new SingleNode();
         await node.InitializeAsync();
-        FillLaneOfLoopback(node.Server.Admission!);
 
         var native = await RefusalOfAsync(node, channel => new Kv.KvClient(channel).PutAsync(new()));
         var etcd = await RefusalOfAsync(node, channel => new KvStore.Etcd.V3.KV.KVClient(channel).RangeAsync(new()));
@@ -36,7 +35,7 @@ public sealed class RefusalResponseTests
         Assert.Equal(EtcdText, (string?)gateway["message"]);
     }
 
-    /// <summary>Queues calls that neither expire nor finish, and then makes the node appear slow.</summary>
+    /// <summary>Queues calls that take 20 s to drain, and then makes the node appear slow.</summary>
     private static void FillLaneOfLoopback(AdmissionController controller)
     {
         var year = TimeSpan.FromDays(365);
@@ -46,7 +45,7 @@ public sealed class RefusalResponseTests
             {
                 Cost = new(Calls: 64, Units: 1),
                 Origin = new("", IPAddress.Loopback),
-                Connection = $"{connection}",
+                Connection = $"{Guid.NewGuid()}",
                 Arrival = default(MonotonicTime) + (100 * year),
             });
         }
@@ -59,6 +58,7 @@ public sealed class RefusalResponseTests
     private static async Task<RpcException> RefusalOfAsync<T>(SingleNode node,
         Func<GrpcChannel, AsyncUnaryCall<T>> start)
     {
+        FillLaneOfLoopback(node.Server.Admission!);
         using var channel = GrpcChannel.ForAddress(node.Endpoint,
             new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true });
         using var call = start(channel);
@@ -72,6 +72,7 @@ public sealed class RefusalResponseTests
 
     private static async Task<JsonNode> RefusalOfAsync(SingleNode node, HttpMethod method, string path)
     {
+        FillLaneOfLoopback(node.Server.Admission!);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var request = new HttpRequestMessage(method, node.Endpoint + path) { Content = new StringContent("{}") };
         using var response = await http.SendAsync(request);

@@ -10,8 +10,8 @@ public sealed class ThrottlingErrorTests
 {
     [Theory]
     [InlineData(nameof(RefusalCode.EntryResultsTooLarge)), InlineData(nameof(RefusalCode.EntryUpdatesFull))]
-    [InlineData(nameof(RefusalCode.EntryIndexWorkFull)), InlineData(nameof(RefusalCode.TooManyIdempotencyKeys))]
-    public void A_limit_that_is_unrelated_to_load_is_retried_without_throttling(string code)
+    [InlineData(nameof(RefusalCode.EntryIndexWorkFull))]
+    public void A_limit_of_one_log_entry_is_retried_without_throttling(string code)
     {
         var stored = RefusalEncoding.Encode(new Refusal(Enum.Parse<RefusalCode>(code)), 10);
         var error = CommandResponses.ErrorOf(new(CommandStatus.ResourceExhausted, default) { Response = stored })!;

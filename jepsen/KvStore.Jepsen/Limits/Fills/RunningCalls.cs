@@ -47,7 +47,7 @@ internal sealed class RunningCalls : ILimit
     {
         while (clock.Elapsed < LoadTime)
         {
-            await clients.PutAsync(Key("modest"), valueBytes: 1);
+            await clients.Sdk.PutAsync($"{Prefix}modest", "1");
             await Task.Delay(ModestPause);
         }
     }
@@ -59,7 +59,11 @@ internal sealed class RunningCalls : ILimit
         List<BatchBody.Frame> frames = [];
         if (await Refusals.IsAcceptedAsync(Refusals.Exhausted, "the node is overloaded",
             async () => frames = await http.SendBatchAsync(batch)))
-            return frames[0].Status == 204;
+        {
+            return frames.Where(frame => frame.Status is not (204 or 429 or 503 or 504)).ToList() is [var failed, ..]
+                ? throw new InvalidOperationException($"An item of a batch has failed with status {failed.Status}.")
+                : frames[0].Status == 204;
+        }
 
         Interlocked.Increment(ref _refused);
         await Task.Delay(RetryPause);
