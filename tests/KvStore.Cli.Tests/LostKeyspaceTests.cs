@@ -46,7 +46,6 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task Healthy_keyspaces_are_backed_up_and_restored_while_others_are_down()
     {
         using var everything = new KvBackupStore($"{_backups}/all");

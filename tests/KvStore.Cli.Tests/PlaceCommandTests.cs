@@ -49,7 +49,6 @@ public sealed class PlaceCommandTests
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task A_restore_keeps_the_policies_that_the_target_can_meet()
     {
         var directory = Directory.CreateTempSubdirectory("kvstore-placement-").FullName;

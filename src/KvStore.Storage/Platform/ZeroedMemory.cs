@@ -5,7 +5,7 @@ namespace KvStore.Storage.Platform;
 
 /// <summary>
 /// A block of zeroed memory that costs only the pages that have been written. It is freed when the object is no longer
-/// referenced. On Linux it is mapped, because glibc's allocator may reuse memory, and then writes all of its pages.
+/// referenced. On Linux it is mapped, because glibc's calloc clears reused memory by writing to every page.
 /// </summary>
 internal unsafe class ZeroedMemory : SafeHandle
 {
@@ -28,7 +28,11 @@ internal unsafe class ZeroedMemory : SafeHandle
     public nint StartAlignedTo(int alignment) => (handle + alignment - 1) & -alignment;
 
     /// <summary>Makes the memory non-resident. Its content is lost, but its addresses stay valid.</summary>
-    public void Discard() => MemoryAdvice.GiveBack(handle, handle + _bytes);
+    public void Discard()
+    {
+        MemoryAdvice.GiveBack(handle, handle + _bytes);
+        GC.KeepAlive(this);
+    }
 
     protected sealed override bool ReleaseHandle()
     {

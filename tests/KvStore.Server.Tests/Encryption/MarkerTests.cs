@@ -48,7 +48,6 @@ public sealed partial class MarkerTests : IDisposable
     public void Dispose() => File.Delete(_keyFile);
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task No_file_of_an_encrypted_node_contains_a_marker_and_a_rewrite_removes_them_from_another()
     {
         await File.WriteAllTextAsync(_keyFile, Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
