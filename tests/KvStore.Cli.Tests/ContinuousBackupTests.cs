@@ -152,7 +152,7 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
     /// <summary>Begins a log, takes a full backup, and saves what is written after that in one segment.</summary>
     private async Task<SegmentManifest> SaveAsync(KvClient client, string[] key, Func<Task> write)
     {
-        // A restore leaves out an unfinished second if it has a transaction across ranges, as an earlier restore makes.
+        // A restore omits an unfinished second with a transaction across ranges, such as the previous test's restore.
         var earlier = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         await Patiently.UntilAsync(() => DateTimeOffset.UtcNow.ToUnixTimeSeconds() > earlier, "the next second begins");
 

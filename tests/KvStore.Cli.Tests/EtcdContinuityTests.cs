@@ -12,8 +12,11 @@ public sealed class EtcdContinuityTests
 
     private static readonly RangeRequest All = new() { Key = Bytes("\0"), RangeEnd = Bytes("\0") };
 
-    [Theory, InlineData("switchover"), InlineData("promote"), InlineData("restore")]
+    [Theory, InlineData("promote"), InlineData("restore")]
     [Trait("Category", "Long")]
+    public Task The_other_ways_keep_them_too(string way) => Keys_keep_their_revisions_and_leases_their_ids(way);
+
+    [Theory, InlineData("switchover")]
     public async Task Keys_keep_their_revisions_and_leases_their_ids(string way)
     {
         await using var sites = await TwoSites.StartAsync();

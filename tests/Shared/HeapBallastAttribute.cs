@@ -10,7 +10,7 @@ namespace KvStore.Tests;
 [AttributeUsage(AttributeTargets.Assembly)]
 public sealed class HeapBallastAttribute : BeforeAfterTestAttribute
 {
-    /// <summary>It is never written, and so takes no physical memory.</summary>
+    /// <summary>The array is never written, and so takes no physical memory.</summary>
     private static readonly Lazy<byte[]> Ballast =
         new(() => GC.AllocateUninitializedArray<byte>(512 << 20, pinned: true));
 

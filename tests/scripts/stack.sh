@@ -55,6 +55,7 @@ fi
 case $* in
   "")
     simulate --from 61 --runs 10
+    simulate --from 79 --runs 1 # It has a recovery without spare nodes.
     require_procedures
     require_same_traces 68 1
     ;;

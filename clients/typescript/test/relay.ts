@@ -5,12 +5,14 @@ import {
 } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as pause } from "node:timers/promises";
 import { Client, type ClientOptions } from "@kvstore/client";
 import { inject, onTestFinished } from "vitest";
 import { listen } from "./fake-node.js";
 
 export const batchType = { "Content-Type": "application/vnd.kvstore.batch" };
 const transientStatuses = [429, 503, 504];
+const retryMs = 100;
 
 /** A request that has reached the relay. */
 export interface Visit {
@@ -85,7 +87,8 @@ export class Relay {
         const reply = await send();
         const frames = reply.headers["content-type"] === batchType["Content-Type"] ? splitFrames(reply.body) : [];
         const statuses = [reply.status, ...frames.map(frame => frame.readUInt32BE(4))];
-        if (!statuses.some(status => transientStatuses.includes(status))) return reply;
+        if (response.destroyed || !statuses.some(status => transientStatuses.includes(status))) return reply;
+        await pause(retryMs);
       }
     };
 

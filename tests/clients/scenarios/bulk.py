@@ -108,7 +108,7 @@ def many_values_can_have_any_mix_of_sizes(stage: Stage) -> None:
     assert error_of(stage.kv.get_many, [*wanted, ""]).code == "INVALID_ARGUMENT"
 
 
-@scenario(is_long=True)
+@scenario()
 def a_transaction_reads_many_keys_and_conflicts_on_each(stage: Stage) -> None:
     kv, (own, present, absent, other) = stage.kv, (f"{stage.name}/{name}" for name in "abcd")
     large = dict.fromkeys((f"{stage.name}/large{number}" for number in range(4)), MEBIBYTE)

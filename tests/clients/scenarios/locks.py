@@ -58,7 +58,7 @@ def a_holder_learns_of_its_loss_when_its_machine_wakes(stage: Stage) -> None:
     assert kv.notices_sleep(stage.name, SLEEP)
 
 
-@scenario(Lane.WAITING, is_long=True)
+@scenario(Lane.WAITING)
 def leaving_the_block_of_a_lost_lock_or_leadership_is_an_error(stage: Stage) -> None:
     kv, election = stage.connect(driver=stage.start_own_driver()), f"{stage.name}/election"
     kv.lock(stage.name)

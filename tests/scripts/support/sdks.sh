@@ -79,9 +79,11 @@ start_clusters() {
   export NODE_EXTRA_CA_CERTS=$PWD/.kvstore/certs/ca.crt
   # The scenarios of overload.py create this user, whose rate limit refuses calls as an overloaded node does.
   KVSTORE_SharesOfUsers=throttled=0/64KiB start_cluster --secure --nodes "${SECURE_NODES:-3}" --base-port "$base_port"
-  # No node of this cluster is ever stopped, so an election could only follow from a stall of a busy machine.
-  KVSTORE_ElectionTimeoutMinMilliseconds=8s KVSTORE_ElectionTimeoutMaxMilliseconds=10s \
+  (
+    # The short form stops no node of this cluster, so an election could only follow from a stall of a busy machine.
+    [ "${SUITE_FORM:-}" != short ] || export KVSTORE_ElectionTimeoutMinMilliseconds=8s KVSTORE_ElectionTimeoutMaxMilliseconds=10s
     start_cluster --directory ../plain/.kvstore --base-port "$plain_port"
+  )
 
   head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
   run_kvctl user init kvctl
