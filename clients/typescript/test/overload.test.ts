@@ -1,3 +1,4 @@
+import os from "node:os";
 import { Client, type ClientOptions, type KvError } from "@kvstore/client";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
@@ -24,6 +25,8 @@ function slow(milliseconds: number): Answer {
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  // A lease would count the real time of a test as sleep.
+  vi.spyOn(os, "uptime").mockImplementation(() => performance.now() / 1000);
   vi.spyOn(Math, "random").mockReturnValue(0);
 });
 
