@@ -22,6 +22,7 @@ public sealed class ReplacedDirectoryTests : IAsyncLifetime
 
     /// <summary>The values cause checkpoints both before and after the link takes effect.</summary>
     [LinuxFact(Moving)]
+    [Trait("Category", "Long")]
     public Task A_stop_loses_no_checkpoint() => ReplaceAsync(valueBytes: 100_000, _node.StopAsync);
 
     private async Task ReplaceAsync(int valueBytes, Func<Task> end)

@@ -107,6 +107,37 @@ public sealed class DeletedStoreFileTests
         }
     }
 
+    [LinuxFact(Vanishing)]
+    public void A_checkpoint_waits_for_a_directory_that_is_missing_for_a_moment_at_any_step()
+    {
+        for (var (step, isReached) = (1, true); isReached; step++)
+        {
+            var isGone = () => false;
+            using var log = new MendedStore(seed: 1,
+                options: Options with { FileCheckInterval = TimeSpan.FromHours(1), IsDirectoryGone = () => isGone() });
+            log.FillTo(PageBytes / 2);
+            var (remaining, away) = (step, $"{log.Directory}.away");
+            log.Files.BeforeChange = () =>
+            {
+                if (Interlocked.Decrement(ref remaining) == 0) Directory.Move(log.Directory, away);
+            };
+            // The directory returns as soon as the store has noticed its absence.
+            isGone = () =>
+            {
+                if (!Directory.Exists(away)) return false;
+                Directory.Move(away, log.Directory);
+                return true;
+            };
+
+            log.Checkpoint();
+            log.Files.BeforeChange = null;
+            isReached = remaining <= 0;
+
+            log.Restart();
+            log.AssertLost();
+        }
+    }
+
     [Fact]
     public void The_files_that_stay_open_as_a_precaution_are_limited()
     {

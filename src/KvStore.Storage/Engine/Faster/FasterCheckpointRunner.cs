@@ -90,7 +90,7 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
                 files.DeleteBelow(checkpoints.Commit());
                 return null;
             }
-            catch (IOException) when (attempt < CommitAttempts && guard.IsLogDeleted())
+            catch (IOException) when (attempt < CommitAttempts && guard.MayCommitAgain())
             {
                 if (RestoreLog(deadline) is { } obstacle) return obstacle;
             }

@@ -94,9 +94,13 @@ internal sealed class FasterFileGuard(LogFileSet files, KeptCheckpoint checkpoin
         }
     }
 
-    /// <summary>Whether the store's directory or an open log file was deleted, and should be restored.</summary>
-    public bool IsLogDeleted() =>
-        !IsWiped && (!_fileSystem.DirectoryExists(files.Directory) || files.FindDeleted().Count > 0);
+    /// <summary>
+    /// Whether a failed commit should be repeated, because the store's directory or an open log file was deleted. If
+    /// the node's directory is missing, this waits for it, because a link may be taking its place.
+    /// </summary>
+    public bool MayCommitAgain() => IsWiped
+        ? SpinWait.SpinUntil(() => !IsWiped, options.FileCheckInterval ?? TimeSpan.Zero)
+        : !_fileSystem.DirectoryExists(files.Directory) || files.FindDeleted().Count > 0;
 
     /// <summary>Makes <see cref="Check"/> wait until the result is disposed, so that no log file is reopened.</summary>
     public Lock.Scope Pause() => _lock.EnterScope();
