@@ -119,6 +119,9 @@ public sealed partial class EncryptedOutputTests : IAsyncLifetime
 
     private static async Task PlantAsync(KvClient client)
     {
+        // The index would follow its records after the split. That hand-off could overlap a later split or a salvage.
+        await client.Cluster.PauseBalancingAsync();
+
         await client.Indexes.CreateAsync(new KvIndexDefinition($"{Mark}/", "by-field", new KvIndexField($"/{Mark}")));
         foreach (var number in (int[])[1, 2]) await PutAsync(client, number);
         await client.Cluster.SplitRangeAsync($"{Mark}/");
