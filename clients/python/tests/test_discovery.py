@@ -1,7 +1,7 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 from functools import partial
 
@@ -63,6 +63,11 @@ class Site:
     is_down: bool = False
     deletions: int = 0
 
+    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Also closes a connection that the client has abandoned at its deadline, before sending a request."""
+        with closing(writer), suppress(asyncio.IncompleteReadError, ConnectionError):
+            await self.answer(reader, writer)
+
     async def answer(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = Message.parse(await reader.readuntil(b"\r\n\r\n"), b"")
         if self.is_down:
@@ -76,13 +81,12 @@ class Site:
         elif request.method == "DELETE":
             self.deletions += 1
         writer.write(f"HTTP/1.1 {status} -\r\n{marks}Connection: close\r\n\r\n{json.dumps(body)}".encode())
-        writer.close()
 
 
 @asynccontextmanager
 async def client_of(*sites: Site) -> AsyncIterator[aio.Client]:
     async with AsyncExitStack() as stack:
-        servers = [await asyncio.start_server(site.answer, "127.0.0.1", 0) for site in sites]
+        servers = [await asyncio.start_server(site.serve, "127.0.0.1", 0) for site in sites]
         for server in servers:
             await stack.enter_async_context(server)
         urls = [f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}" for server in servers]
