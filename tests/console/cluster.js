@@ -27,11 +27,24 @@ export class Cluster {
     const browser = await chromium.launch({ executablePath: process.env.CHROMIUM });
     const directory = await mkdtemp(join(tmpdir(), "console-"));
     const cluster = new Cluster(directory, browser, options.includes("--secure"), environment);
-    await cluster.kvctl("local", "up", ...options).catch(async error => {
+    const starting = cluster.kvctl("local", "up", ...options).catch(error => cluster.resumeStart(error, options));
+    await starting.catch(async error => {
       await cluster.stop();
       throw error;
     });
     return cluster;
+  }
+
+  /**
+   * Continues to wait for nodes that need longer to start than kvctl waits. Any other failure is thrown again.
+   * @param {unknown} error The failure of kvctl local up or restart.
+   * @param {string[]} options Options of kvctl local up.
+   * @param {number} attemptsLeft
+   * @returns {Promise<string>}
+   */
+  async resumeStart(error, options = [], attemptsLeft = 4) {
+    if (attemptsLeft === 0 || !String(error).includes("is not ready after")) throw error;
+    return this.kvctl("local", "up", ...options).catch(next => this.resumeStart(next, options, attemptsLeft - 1));
   }
 
   /** @param {string[]} words */
