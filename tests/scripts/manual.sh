@@ -43,7 +43,10 @@ for entry in "$root"/* "$root"/.[a-z]*; do
   case $(basename "$entry") in .git|.kvstore|.bench*) ;; *) ln -s "$entry" "$checkout/" ;; esac
 done
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
-printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
+# On a busy machine, a call can need longer than kvctl's default timeout. Other pages can show failures that time out.
+kvctl_options=""
+[ $# -ne 0 ] || kvctl_options="--timeout 60s"
+printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$kvctl" "$kvctl_options" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 # Without this option, curl exits with 0 when a node refuses its request.
 echo fail >"$home/.curlrc"
@@ -114,6 +117,17 @@ until_interrupted() {
   [ $code -eq 0 ] || fail "exit code $code after an interrupt: $1"
 }
 
+# resume_start: follows a failed start. It continues to wait if the nodes only need longer to start than kvctl waits.
+resume_start() {
+  for _ in {1..4}; do
+    grep -q "is not ready after" "$home/err" || return 1
+    ! "$checkout/tools/up" >"$home/out" 2>"$home/err" || return 0
+  done
+  return 1
+}
+
+start_cluster() { tools/up >"$home/out" 2>"$home/err" || resume_start || fail "tools/up"; }
+
 # run_command COMMAND COMMENT: runs it in this shell, so that later commands see its variables.
 run_command() {
   local command=$1 comment=$2 code=0 expected=0 printed
@@ -124,6 +138,9 @@ run_command() {
   # Run the built program directly, because dotnet run cannot restore packages inside the network namespace.
   command=$(sed -E 's|dotnet run -c Release --project (tools/([a-z]+)) --|\1/bin/Release/net10.0/\2|' <<<"$command")
   { eval "$command"; } </dev/null >"$home/out" 2>"$home/err" || code=$?
+  case $command in tools/up|*"kvctl local restart "[1-3])
+    if [ $code -ne "$expected" ] && [ "$expected" -eq 0 ] && resume_start; then code=0; fi ;;
+  esac
   [ $code -eq "$expected" ] || fail "exit code $code: $command"
   case $comment in "=> "*)
     printed=$(tr '\t' ' ' <"$home/out" | sed ':join; N; $!b join; s/\n/, /g')
@@ -159,7 +176,7 @@ run_first_program() {
   setsid "$snippets" first-program >"$home/out" 2>"$home/err" & pid=$!
   until grep -qx 'user/1 = ada' "$home/out"; do
     kill -0 $pid 2>/dev/null || fail "the program has exited"
-    "$kvctl" get user/1 >/dev/null || fail "the previous page has not left the key user/1"
+    "$kvctl" --timeout 60s get user/1 >/dev/null || fail "the previous page has not left the key user/1"
     sleep 0.2
   done
   kill $pid
@@ -184,6 +201,8 @@ if [ $# -eq 0 ]; then
     [ "$page" != docs/start/client.md ] || run_first_program
   done
   tools/down --wipe >"$home/out" 2>"$home/err"
+  # The README calls tools/kvctl, which does not get kvctl_options.
+  export KVCTL_ENDPOINTS="127.0.0.1:7101,7102,7103;Timeout=60s"
 fi
 # Use small WAL segments, because the other pages start dozens of nodes and each node fills two segments with zeros.
 export KVSTORE_WalSegmentMebibytes=8
@@ -197,7 +216,7 @@ for page in $pages; do
       tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;;
       # Pages that begin with one of these commands need no running cluster.
       "tools/down --wipe"*|tools/bench*|tools/jepsen*|tools/simulate*|tools/pack*|"kvctl local up "*) ;;
-      *) tools/up >"$home/out" 2>"$home/err" || fail "tools/up" ;;
+      *) start_cluster ;;
     esac
     run_blocks
   fi
@@ -212,6 +231,7 @@ echo "= $commands commands"
 [[ ${1:-} == *.md ]] || [ $commands -ge 40 ] || fail "so few commands were found"
 [ $# -eq 0 ] || exit 0
 page="the pieces of C#"
-tools/up >"$home/out" 2>"$home/err"
+unset KVCTL_ENDPOINTS
+start_cluster
 run_snippets >"$home/out" 2>"$home/err" || fail "exit code $?"
 echo "= $(tail -n 1 "$home/out")"

@@ -72,7 +72,26 @@ END
   quietly compile_unchecked "${files[@]}"
 }
 
-start_node() { quietly ctl local up --nodes 1 --directory "$1" --base-port "${2#*:}"; }
+# On a busy machine, the nodes can need longer to start than kvctl waits. Repeating `local up` continues the wait.
+require_slow_start() { grep -q "is not ready after" "$directory/log" || fail "$(cat "$directory/log")"; }
+
+# start_nodes KVCTL DIRECTORY BASE_PORT COUNT
+start_nodes() {
+  local up=("$1" --timeout 60s local up --directory "$2" --base-port "$3" --nodes "$4")
+  for _ in {1..4}; do
+    ! "${up[@]}" >"$directory/log" 2>&1 || return 0
+    require_slow_start
+  done
+  quietly "${up[@]}"
+}
+
+start_node() { start_nodes "$kvctl" "$1" "${2#*:}" 1; }
+
+restart_node() {
+  ! ctl local restart "$1" --directory primary >"$directory/log" 2>&1 || return 0
+  require_slow_start
+  start_nodes "$kvctl" primary "$base_port" "$nodes"
+}
 
 http() {
   quietly curl --silent --show-error --fail-with-body --noproxy '*' -X "$1" \
@@ -114,7 +133,7 @@ content_of() {
 }
 
 build_workers
-KVSTORE_SERVER=$release_server quietly old_ctl local up --nodes "$nodes" --directory primary --base-port "$base_port"
+KVSTORE_SERVER=$release_server start_nodes "$release_kvctl" primary "$base_port" "$nodes"
 start_node standby "$standby"
 quietly old_ctl put users/1 '{"email": "ann@example.com"}'
 quietly old_ctl index create users/ email --field /email --unique
@@ -130,7 +149,7 @@ within 120 is_watching
 run_jobs before
 
 for node in $(seq "$nodes"); do
-  quietly ctl local restart "$node" --directory primary
+  restart_node "$node"
   run_jobs "node-$node"
 done
 

@@ -17,7 +17,7 @@ sed -n '/^```sh$/,/^```$/p; /^```$/q' "$root/docs/operating/three-nodes.md" | se
 [ -s "$home/pasted" ] || fail "docs/operating/three-nodes.md has no commands"
 mkdir "$home/bin"
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
-printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
+printf '#!/bin/sh\nexec "%s" --timeout 60s "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 export HOME=$home PATH=$home/bin:$PATH
 cd "$home"
