@@ -109,7 +109,7 @@ spin() { echo "(ulimit -t $1; while :; do :; done) || true"; }
 fake spinning "$(spin 1)" "5 0 ci RealTime -"
 fake daemon "({ $(spin 3); echo \$BASHPID >daemon.pid; exec sleep 600; } &); within 120 test -s daemon.pid"
 run 0 "2 passed, 0 failed" spinning daemon
-printed "spinning  *[12]  *[12]  *5" "daemon  *[3-6]  *[3-6]  *0" "More than 20% over budget:.* daemon.*" "Scaled by 1.00, .*"
+printed "spinning  *[12]  *[12]  *5" "daemon  *[3-6]  *[3-6]  *0" "More than 20% over budget:.* daemon.*" "Scaled by 1.00 on average, .*"
 ! grep "over budget:.* spinning" out || fail "a part within its budget is listed"
 printed "The parts used [0-9]* CPU seconds, [0-9]*% of .*" "The cores were idle for [0-9]*% of the run."
 # The times are scaled so that the build of the previous release meets its budget.

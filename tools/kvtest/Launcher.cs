@@ -34,6 +34,8 @@ internal sealed class Launcher : IDisposable
 
     public CpuAccounts Cpu { get; } = new();
 
+    public HostSpeed Speed { get; } = new();
+
     public string RunDirectory => _directory.FullName;
 
     /// <exception cref="OperationCanceledException">The run was interrupted. The command is not running.</exception>
@@ -45,7 +47,7 @@ internal sealed class Launcher : IDisposable
             ["-c", Wrapper, name, log, $"{niceness}", $"{(int)limit.TotalSeconds}", .. command]);
         // This shows in /proc/PID/environ which part has started a process.
         start.Environment["KV_PART"] = name;
-        var clock = Stopwatch.StartNew();
+        var (clock, endSpeedSamples) = (Stopwatch.StartNew(), Speed.Begin(name));
         using var process = Process.Start(start)!;
         var exit = process.WaitForExitAsync();
         if (await Task.WhenAny(exit, _terminated.Task) != exit)
@@ -56,6 +58,7 @@ internal sealed class Launcher : IDisposable
         }
         if (_interrupted) throw new OperationCanceledException();
         Cpu.AddExited(name);
+        endSpeedSamples();
         return new(name, process.ExitCode, (int)clock.Elapsed.TotalSeconds, await File.ReadAllLinesAsync(log));
     }
 
@@ -63,6 +66,7 @@ internal sealed class Launcher : IDisposable
     {
         foreach (var signal in _signals) signal.Dispose();
         Cpu.Dispose();
+        Speed.Dispose();
         _directory.Delete(recursive: true);
     }
 

@@ -11,7 +11,8 @@ try
     var report = new Report(launcher.Cpu);
     await new Schedule(selection, parts, launcher, report).RunAsync();
 
-    new BudgetReport(launcher.Cpu, selection, table).Print(report.OutcomeOf(Part.PreviousBuild));
+    var budgets = new BudgetReport(launcher.Cpu, launcher.Speed, selection, table);
+    budgets.Print(report.OutcomeOf(Part.PreviousBuild));
     return report.Finish();
 }
 catch (FormatException e)
