@@ -80,6 +80,7 @@ public sealed class ConnectionStringTests(SingleNode node, UserTests.Cluster sec
     [InlineData("utf-8")]
     [InlineData("utf-16")]
     [InlineData("utf-16BE")]
+    [Trait("Category", "Long")]
     public async Task Files_with_a_password_or_a_token_may_have_a_byte_order_mark(string encoding)
     {
         var name = encoding.ToLowerInvariant();

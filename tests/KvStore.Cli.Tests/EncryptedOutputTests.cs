@@ -71,6 +71,7 @@ public sealed partial class EncryptedOutputTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Plain_text_is_written_on_request()
     {
         await using var client = await _node.ConnectAsync();
@@ -96,6 +97,7 @@ public sealed partial class EncryptedOutputTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_master_key_opens_the_backup_and_the_report_of_a_salvage()
     {
         await using var client = await _node.ConnectAsync();

@@ -41,6 +41,7 @@ public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_metrics_count_the_jobs_and_supply_the_age_of_the_oldest()
     {
         await using var client = await node.ConnectAsync();

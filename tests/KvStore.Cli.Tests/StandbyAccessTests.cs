@@ -125,6 +125,7 @@ public sealed class StandbyAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_backup_and_the_follower_outlast_a_denial_by_the_object_store()
     {
         await using var bucket = new FakeBucket();

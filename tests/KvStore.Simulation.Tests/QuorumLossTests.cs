@@ -8,6 +8,7 @@ public sealed class QuorumLossTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public void After_a_recovery_no_older_token_is_accepted_and_no_leased_key_is_orphaned(ulong seed)
     {
         var outcome = Simulator.Run(seed, new SimulationOptions { Workload = "recovery" });

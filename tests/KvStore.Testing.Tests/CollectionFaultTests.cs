@@ -17,6 +17,7 @@ public sealed class CollectionFaultTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public async Task EveryIndexMatchesAScanAfterConcurrentWritesKillsAndABuild(int seed)
     {
         await using var cluster = await KvTestCluster.StartAsync(nodes: 3);

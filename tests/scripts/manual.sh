@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs the commands and C# snippets of the manual. The `sh` blocks run in one shell, as if a reader had pasted them,
-# beginning with the eleven pages for newcomers in their order. A comment after a command can state its result:
+# Runs the commands and C# snippets of the manual. The `sh` blocks run in one shell, as if a reader had pasted them.
+# The eleven pages for newcomers run in their order. A comment after a command can state its result:
 #   # => TEXT       The command prints TEXT. Lines are joined by ", ", and tabs are shown as spaces.
 #   exit code N     The command exits with N.
 #   until Ctrl-C    The command prints something, and exits with 0 when it is interrupted.
 # For long runs, and for commands in the text of a page, the script only checks that their options exist.
-# usage: tests/scripts/manual.sh            the pages for newcomers, the README and all C# snippets
+# usage: tests/scripts/manual.sh            the README and all C# snippets
 #        tests/scripts/manual.sh --rest     the commands of all other pages
 #        tests/scripts/manual.sh PAGE...    the commands of these pages
 set -euo pipefail
@@ -43,10 +43,7 @@ for entry in "$root"/* "$root"/.[a-z]*; do
   case $(basename "$entry") in .git|.kvstore|.bench*) ;; *) ln -s "$entry" "$checkout/" ;; esac
 done
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
-# On a busy machine, a call can need longer than kvctl's default timeout. Other pages can show failures that time out.
-kvctl_options=""
-[ $# -ne 0 ] || kvctl_options="--timeout 60s"
-printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$kvctl" "$kvctl_options" >"$home/bin/kvctl"
+printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
 # Without this option, curl exits with 0 when a node refuses its request.
 echo fail >"$home/.curlrc"
@@ -194,16 +191,16 @@ case ${1:-} in
   *) pages=$* ;;
 esac
 
-if [ $# -eq 0 ]; then
+if [ "${1:-}" = --rest ]; then
   # Nothing is started or reset between these pages, because a reader would not do so either.
   for page in $first_pages; do
     run_blocks
     [ "$page" != docs/start/client.md ] || run_first_program
   done
   tools/down --wipe >"$home/out" 2>"$home/err"
-  # The README calls tools/kvctl, which does not get kvctl_options.
-  export KVCTL_ENDPOINTS="127.0.0.1:7101,7102,7103;Timeout=60s"
 fi
+# On a busy machine, the README's calls can need longer than kvctl's default timeout.
+[ $# -ne 0 ] || export KVCTL_ENDPOINTS="127.0.0.1:7101,7102,7103;Timeout=60s"
 # Use small WAL segments, because the other pages start dozens of nodes and each node fills two segments with zeros.
 export KVSTORE_WalSegmentMebibytes=8
 for page in $pages; do
@@ -228,7 +225,8 @@ if [ -s "$home/simulations" ]; then
   [ $code -eq 0 ] || fail "exit code $code"
 fi
 echo "= $commands commands"
-[[ ${1:-} == *.md ]] || [ $commands -ge 40 ] || fail "so few commands were found"
+case ${1:-} in "") commands_min=3 ;; --rest) commands_min=80 ;; *) commands_min=0 ;; esac
+[ $commands -ge $commands_min ] || fail "so few commands were found"
 [ $# -eq 0 ] || exit 0
 page="the pieces of C#"
 unset KVCTL_ENDPOINTS

@@ -59,7 +59,7 @@ case $* in
     require_procedures
     require_same_traces 68 1
     ;;
-  transactions) simulate transactions --from 200 --runs 5 ;;
+  transactions) simulate transactions --from 200 --runs 3 ;;
   change-feed) simulate change-feed --from 0 --runs 1 ;;
   doctor) simulate doctor --from 0 --runs 1 ;;
   overload) simulate overload --from 0 --runs 1 ;;

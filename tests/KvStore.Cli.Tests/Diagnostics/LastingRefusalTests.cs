@@ -44,6 +44,7 @@ public sealed class LastingRefusalTests : IAsyncLifetime
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
+    [Trait("Category", "Long")]
     public async Task Writes_that_keep_being_refused_are_named_although_no_measurement_shows_it(KvTransport transport)
     {
         await RunAsync("keyspace", "create", "tenant", "--quota", "100");

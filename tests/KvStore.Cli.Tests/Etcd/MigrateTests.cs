@@ -17,6 +17,7 @@ public sealed class MigrateTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [EtcdFact]
+    [Trait("Category", "Long")]
     public async Task Keys_history_and_leases_arrive_although_a_node_is_killed_and_the_command_is_repeated()
     {
         await using var scene = await StartAsync(nodes: 3);

@@ -19,7 +19,7 @@ public sealed class BackupFaultTests
         for (var seed = 1; seed <= TestSize.Of(1, 20); seed++) Disturbed((ulong)seed, BackupBug.None);
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None, Stride);
 
     [Scenario(IsLong = true)]
@@ -53,7 +53,7 @@ public sealed class BackupFaultTests
     [Scenario(BackupBug.ManifestBeforeFiles, "is missing", IsLong = true)]
     [Scenario(BackupBug.HoldAheadOfFiles, "after a gap", IsLong = true)]
     [Scenario(BackupBug.RevisionsGoBack, "revisions went back")]
-    [Scenario(BackupBug.GapAfterLeaderChange, "instead of one of")]
+    [Scenario(BackupBug.GapAfterLeaderChange, "instead of one of", IsLong = true)]
     public void A_planted_bug_is_found(BackupBug bug, string finding)
     {
         Action run =

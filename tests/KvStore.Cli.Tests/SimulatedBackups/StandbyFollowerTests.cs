@@ -204,7 +204,7 @@ public sealed class StandbyFollowerTests
         scene.Check(point);
     }
 
-    [Scenario]
+    [Scenario(IsLong = true)]
     public void A_cluster_with_keys_does_not_become_a_standby()
     {
         using var scene = new StandbyScene();

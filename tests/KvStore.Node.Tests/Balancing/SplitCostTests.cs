@@ -38,6 +38,7 @@ public sealed class SplitCostTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Long")]
     public void A_split_that_most_writes_would_cross_is_undone_and_not_repeated(bool isIndexed)
     {
         if (isIndexed) CreateIndex();

@@ -42,6 +42,7 @@ public class UnreadableStoreTests
 
     /// <summary>The repair also succeeds if the power fails at any of its steps.</summary>
     [Theory, InlineData(0), InlineData(1)]
+    [Trait("Category", "Long")]
     public void A_replica_that_cannot_be_opened_is_fetched_anew_even_that_of_the_meta_group(ulong number)
     {
         var group = new GroupId(number);

@@ -28,6 +28,7 @@ public sealed class SickNodeTests : IDisposable
     [Theory]
     [InlineData("200 ms", "SlowDisk"), InlineData("900 ms", "SlowDisk"), InlineData("hang", "SlowDisk")]
     [InlineData("starve", "Starved")]
+    [Trait("Category", "Long")]
     public void A_sick_node_loses_its_leaders_until_it_has_recovered(string fault, string ailment)
     {
         var healthy = Work(5);
@@ -87,6 +88,7 @@ public sealed class SickNodeTests : IDisposable
     }
 
     [Theory, InlineData("200 ms"), InlineData("2 s"), InlineData("starve")]
+    [Trait("Category", "Long")]
     public void Nothing_moves_if_all_nodes_are_equally_slow(string fault)
     {
         var terms = Terms();
@@ -109,6 +111,7 @@ public sealed class SickNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_healthy_nodes_even_out_their_leaders_beside_a_node_that_stays_sick()
     {
         Begin("200 ms", _victim);

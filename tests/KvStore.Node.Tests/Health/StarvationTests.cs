@@ -21,6 +21,7 @@ public sealed class StarvationTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Theory, MemberData(nameof(Cycles))]
+    [Trait("Category", "Long")]
     public void A_starved_node_gives_up_its_leaderships_at_any_period(int milliseconds, int percent)
     {
         var (victim, period) = (_cluster.WaitForLeaderOf(GroupId.Meta), TimeSpan.FromMilliseconds(milliseconds));

@@ -30,6 +30,7 @@ public sealed class BudgetTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(200)]
+    [Trait("Category", "Long")]
     public void Every_operation_keeps_its_budget(int backgroundCallsPerSecond)
     {
         Assert.NotEqual(_cluster.GroupOf("a"), _cluster.GroupOf("h"));

@@ -35,6 +35,7 @@ public sealed class TransferTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_replica_copy_fills_the_link_with_two_round_trips_in_flight()
     {
         const long Bytes = 24 << 20;

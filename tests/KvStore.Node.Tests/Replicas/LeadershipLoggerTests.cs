@@ -5,6 +5,7 @@ namespace KvStore.Node.Tests.Replicas;
 public sealed class LeadershipLoggerTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void A_node_without_a_quorum_writes_a_line_for_each_group_and_then_one_a_minute()
     {
         using var trace = new StringWriter();

@@ -54,6 +54,7 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_client_signs_in_again_by_itself_and_may_set_its_own_password_alone()
     {
         var byCertificate = cluster.Connect(await cluster.AddAsync("cat", On("cat/")));

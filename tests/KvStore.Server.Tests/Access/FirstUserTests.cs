@@ -22,6 +22,7 @@ public sealed class FirstUserTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Its_running_client_goes_on_and_an_export_closes_another_cluster_for_good()
     {
         await _cluster.StartAsync(TlsMode.Required);

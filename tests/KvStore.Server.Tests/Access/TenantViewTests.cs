@@ -191,6 +191,7 @@ public sealed class TenantViewTests(UserCluster cluster) : IClassFixture<UserClu
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Views_are_missing_indexes_while_nodes_of_an_earlier_release_may_run()
     {
         var old = new SingleNode();

@@ -15,6 +15,7 @@ namespace KvStore.Server.Tests.Diagnostics;
 public sealed class TenantSizeTests(UserCluster cluster) : IClassFixture<UserCluster>
 {
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    [Trait("Category", "Long")]
     public async Task A_prefix_counts_the_entries_whose_records_all_lie_in_it(int seed)
     {
         var tenants = await GeneratedTenants.CreateAsync(cluster.Root, $"sizes-{seed}", seed);

@@ -15,6 +15,7 @@ public sealed class BurstTests
     private static readonly int Inserts = TestSize.Of(2500, 9000);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Thousands_of_indexed_inserts_at_once_all_commit_and_leave_no_key_locked()
     {
         await using var nodes = await SomeNodes.StartAsync(1, 1);

@@ -16,6 +16,7 @@ public sealed class ForwardedCallTests
 
     /// <summary>Each group has one replica, so one of the two nodes forwards each call.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_unary_call_is_answered_by_every_node_of_an_empty_cluster()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 1);

@@ -30,6 +30,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_joins_by_the_address_of_any_other_and_needs_that_only_once()
     {
         await using (await SingleNode.StartAsync(Joining(_second.Options)))

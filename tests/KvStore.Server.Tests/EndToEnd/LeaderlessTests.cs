@@ -15,6 +15,7 @@ public sealed class LeaderlessTests
     private static readonly ByteString Key = ByteString.CopyFromUtf8("apple");
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_sees_no_leader_says_that_nothing_was_done()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 2);

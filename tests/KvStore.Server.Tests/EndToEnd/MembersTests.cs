@@ -94,6 +94,7 @@ public sealed class MembersTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_replica_is_copied_anew_from_the_others()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3);

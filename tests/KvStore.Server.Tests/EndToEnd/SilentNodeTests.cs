@@ -34,6 +34,7 @@ public sealed class SilentNodeTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_has_left_gives_a_map_though_the_first_other_one_is_silent()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 1);

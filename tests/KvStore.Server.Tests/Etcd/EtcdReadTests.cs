@@ -92,6 +92,7 @@ public sealed class EtcdReadTests
 
     /// <summary>One node leads, one follows, and the third has no replica.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task No_answer_is_older_than_a_change_that_the_node_has_acknowledged()
     {
         await using var cluster = await SomeNodes.StartAsync(count: 3, replicas: 2,

@@ -12,6 +12,7 @@ public sealed class CrashLogTests : IAsyncLifetime
     [InlineData("a broken thread", "a broken thread")]
     [InlineData("allocate", "it has run out of memory")]
     [InlineData("grow", "it has run out of memory")]
+    [Trait("Category", "Long")]
     public async Task An_exception_on_any_thread_is_reported_with_its_cause(string order, string cause)
     {
         await using var server = _home.LaunchProcess(["--MemoryMebibytesMax=256", "--DataGroups=1"],

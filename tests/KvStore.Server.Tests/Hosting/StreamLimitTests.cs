@@ -10,6 +10,7 @@ namespace KvStore.Server.Tests.Hosting;
 public sealed class StreamLimitTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_connection_with_more_than_1024_streams_serves_further_calls()
     {
         using var channel = OneConnectionTo(node.Node);

@@ -16,6 +16,7 @@ public sealed class HttpAccessTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_idempotency_key_is_the_same_on_a_node_that_does_not_require_TLS_yet()
     {
         await _cluster.StartAsync(second: TlsMode.Optional);
@@ -63,6 +64,7 @@ public sealed class HttpAccessTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_admitted_list_or_console_page_may_exceed_the_rate_limit()
     {
         await _cluster.InitializeAsync();

@@ -12,6 +12,7 @@ namespace KvStore.Server.Tests.Issuers;
 public sealed class IssuerRestartTests(HttpCluster cluster) : IClassFixture<HttpCluster>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_first_call_after_a_restart_is_not_served_with_a_withdrawn_key()
     {
         var users = cluster.Users;

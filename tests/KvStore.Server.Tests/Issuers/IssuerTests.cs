@@ -70,6 +70,7 @@ public sealed class IssuerTests(HttpCluster cluster) : IClassFixture<HttpCluster
     [InlineData("issuer", "TOKEN_ISSUER")]
     [InlineData("key", "TOKEN_KEY_UNKNOWN")]
     [InlineData("audience", "TOKEN_AUDIENCE")]
+    [Trait("Category", "Long")]
     public async Task Watches_at_every_node_end_with_the_removal_of_the(string name, string reason)
     {
         var issuer = await TrustAsync(name);

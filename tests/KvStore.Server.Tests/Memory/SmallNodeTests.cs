@@ -120,6 +120,7 @@ public sealed class SmallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_etcd_stream_gets_half_of_the_watches_and_a_short_node_admits_no_more()
     {
         const int half = 8192;

@@ -10,6 +10,7 @@ namespace KvStore.Server.Tests.Transport;
 public sealed class ForgottenConnectionTests(NodeWithTls secure) : IClassFixture<NodeWithTls>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Calls_watches_and_locks_continue_through_the_only_endpoint()
     {
         var node = new SingleNode();

@@ -13,6 +13,7 @@ namespace KvStore.Storage.Tests.DiskFaults;
 public sealed class DiskFaultTests(ITestOutputHelper output)
 {
     [LinuxFact("files that vanish while they are open")]
+    [Trait("Category", "Long")]
     public void No_disk_fault_gives_a_wrong_answer()
     {
         var results = DiskFaultRun.Cases(DiskFaultRun.Selection ?? $"1,{TestSize.Of(150, 2000)}").ToList();

@@ -53,6 +53,7 @@ public sealed class HandOffStateTests : IDisposable
     }
 
     [Theory, InlineData(4U, 1UL), InlineData(5U, 2UL)]
+    [Trait("Category", "Long")]
     public void ARevisionOfMoreThan64MiBMovesFromClusterVersion5On(uint version, ulong owner)
     {
         using var cluster = new HandOffHarness(version);

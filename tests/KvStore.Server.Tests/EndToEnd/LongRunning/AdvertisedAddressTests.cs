@@ -49,6 +49,7 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task An_advertised_address_that_accepts_connections_and_stays_silent_is_avoided()
     {
         using var silent = EndpointFallbackTests.SilentListener();

@@ -79,6 +79,7 @@ public sealed class OpenClusterAuthTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_node_that_is_cut_off_refuses_etcd_keyspaces_but_no_others()
     {
         await using var nodes = await SomeNodes.StartAsync(3, replicas: 3, Allow);

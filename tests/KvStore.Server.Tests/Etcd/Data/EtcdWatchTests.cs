@@ -119,6 +119,7 @@ public sealed class EtcdWatchTests(EtcdNode node) : IClassFixture<EtcdNode>, IDi
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Only_a_watch_that_asks_for_them_gets_periodic_notifications()
     {
         await _stream.CreateAsync(Of(Key("quiet")));
