@@ -22,6 +22,12 @@ internal sealed class PortBlock : IDisposable
         _base = first;
     }
 
+    private enum SocketUse
+    {
+        Lock,
+        Probe,
+    }
+
     /// <summary>The usable port with the given zero-based index.</summary>
     public int this[int n] =>
         n is >= 0 and < Size - 1 ? _base + 1 + n : throw new ArgumentOutOfRangeException(nameof(n));
@@ -33,7 +39,7 @@ internal sealed class PortBlock : IDisposable
         for (var i = 0; i < Blocks; i++)
         {
             var first = First + ((Environment.ProcessId + i) % Blocks * Size);
-            if (HasPortsOfStoredClusters(first) || TryBind(first) is not { } claim) continue;
+            if (HasPortsOfStoredClusters(first) || TryBind(first, SocketUse.Lock) is not { } claim) continue;
             var block = new PortBlock(claim, first);
             if (Enumerable.Range(0, count).All(n => IsFree(block[n]))) return block;
             block.Dispose();
@@ -48,19 +54,23 @@ internal sealed class PortBlock : IDisposable
     private static bool HasPortsOfStoredClusters(int first) =>
         first is (>= 23_008 and <= 23_200) or (>= 26_016 and <= 26_208) or (>= 26_464 and <= 26_656);
 
+    /// <summary>
+    /// The probe must not listen. A process that another thread starts meanwhile has a copy of the socket until it
+    /// runs its program, and a listening copy would keep the caller from binding the port.
+    /// </summary>
     private static bool IsFree(int port)
     {
-        using var socket = TryBind(port);
+        using var socket = TryBind(port, SocketUse.Probe);
         return socket is not null;
     }
 
-    private static Socket? TryBind(int port)
+    private static Socket? TryBind(int port, SocketUse use)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            socket.Listen();
+            if (use == SocketUse.Lock) socket.Listen();
             return socket;
         }
         catch (SocketException)

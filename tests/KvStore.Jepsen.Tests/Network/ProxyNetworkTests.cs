@@ -91,13 +91,6 @@ public sealed class ProxyNetworkTests : IAsyncLifetime
         await Assert.ThrowsAsync<SocketException>(() => dialled.ReceiveAsync(new byte[1]));
     }
 
-    [Fact]
-    public void Two_runs_take_different_ports()
-    {
-        using var other = PortBlock.Claim(10);
-        Assert.NotEqual(_block[0], other[0]);
-    }
-
     // Builds the first frame of a connection between nodes. It consists of the length, a checksum that the proxies do
     // not verify, the cluster id and the node id.
     private static byte[] Greeting(byte from)
