@@ -173,7 +173,11 @@ for manifest in kvctl server/KvStore.Server check/KvStore.Jepsen; do
   grep -qF "\"Google.Protobuf/$protobuf\"" "tool/.store/kvctl/$version/kvctl/$version/tools/net10.0/any/$manifest.deps.json" ||
     fail "in the package of kvctl, $manifest lacks the newest Protobuf"
 done
-[ ! -e "$packages/kvstore.server/$version/lib/net10.0/KvStore.Client.dll" ] || fail "the server package has a copy of the SDK"
+for name in Client Protocol; do
+  [ ! -e "$packages/kvstore.server/$version/lib/net10.0/KvStore.$name.dll" ] || fail "the server package has a copy of KvStore.$name"
+done
+grep -qF "id=\"KvStore.Client\" version=\"[$version]\"" "$packages/kvstore.server/$version/kvstore.server.nuspec" ||
+  fail "the server package accepts other versions of the SDK"
 
 # Without ASP.NET Core, kvctl runs and reports what its server needs.
 mkdir -p bare/shared

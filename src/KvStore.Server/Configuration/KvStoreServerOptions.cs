@@ -510,7 +510,8 @@ public sealed record KvStoreServerOptions
     internal string PeerListenSetting => PeerListenAddress.Length > 0 ? nameof(PeerListenAddress) : nameof(PeerAddress);
 
     /// <summary>Converts these settings to the options of the node runtime, without validating them.</summary>
-    public NodeOptions ToNodeOptions() => NodeOptionsMapping.From(this, new Raft.NodeId(_nodeId.GetValueOrDefault()));
+    internal NodeOptions ToNodeOptions() =>
+        NodeOptionsMapping.From(this, new Raft.NodeId(_nodeId.GetValueOrDefault()));
 
     internal IEnumerable<IPEndPoint> EtcdEndPoints =>
         EtcdPortList.Parse(EtcdPorts)!.Ports.Select(port => new IPEndPoint(ClientEndPoint.Address, port));
