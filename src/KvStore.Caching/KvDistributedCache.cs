@@ -14,7 +14,7 @@ namespace KvStore.Caching;
 /// </summary>
 /// <remarks>
 /// A failed call throws a <see cref="KvException"/>, but a read succeeds even if it cannot extend a sliding entry. The
-/// synchronous methods block their thread during the call. Entries that expire require cluster version 3.
+/// synchronous methods block their thread during the call.
 /// </remarks>
 public sealed class KvDistributedCache : IBufferDistributedCache
 {

@@ -9,7 +9,7 @@ namespace KvStore.RateLimiting;
 
 /// <summary>
 /// A fixed-window rate limiter whose limit is shared by all processes that use the same name and partition. The first
-/// request opens a window, and the cluster measures its length. Thread-safe. It requires cluster version 3.
+/// request opens a window, and the cluster measures its length. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Only <see cref="RateLimiter.AcquireAsync"/> grants permits, and it does not queue requests until the next window.

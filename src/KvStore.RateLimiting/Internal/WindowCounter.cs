@@ -14,8 +14,7 @@ internal readonly record struct WindowState(bool Granted, long Available, TimeSp
 
 /// <summary>
 /// Counts the used permits of the current time window in one key. The write that creates the key sets its TTL, and
-/// later writes do not change it, so the window ends when the key expires. Clients up to release 0.4.0 can raise the
-/// count above the limit, but only after all permits have been granted.
+/// later writes do not change it, so the window ends when the key expires.
 /// </summary>
 internal sealed class WindowCounter(IKvOperations keys, string name, string partition, KvFixedWindowOptions options)
 {
