@@ -11,9 +11,8 @@ namespace KvStore.Collections;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A record is stored under <c>KvKey.Of(name, primaryKey…)</c>, where any client can read, watch and write it. Only a
-/// collection with the client-side indexes of release 0.5.0 must not be written directly. A call that finds a record
-/// under any other key of the prefix throws <see cref="KvPreconditionFailedException"/>.
+/// A record is stored under <c>KvKey.Of(name, primaryKey…)</c>, where any client can read, watch and write it. A call
+/// that finds a record under any other key of the prefix throws <see cref="KvPreconditionFailedException"/>.
 /// </para>
 /// <para>
 /// Each call is strictly serializable. The overloads with a transaction or a snapshot need one of the collection's
@@ -27,7 +26,7 @@ public sealed class KvCollection<T> where T : class
     private readonly CollectionReader<T> _reader;
     private readonly CollectionWriter<T> _writer;
     private readonly ServerIndexes<T> _server;
-    private readonly IndexBuilder<T> _builder;
+    private readonly ClientSideIndexes<T> _clientSide;
     private readonly ForeignKeys<T> _foreignKeys;
     /// <summary>The tenant to which queries are restricted, or null.</summary>
     private readonly string? _tenant;
@@ -56,7 +55,7 @@ public sealed class KvCollection<T> where T : class
         (_keys, _schema, _server, _tenant) = (keys, schema, server, tenant);
         _reader = new CollectionReader<T>(keys, schema);
         _writer = new CollectionWriter<T>(keys, schema);
-        _builder = new IndexBuilder<T>(keys, schema);
+        _clientSide = new ClientSideIndexes<T>(keys, schema);
         _foreignKeys = new ForeignKeys<T>(keys, schema);
     }
 
@@ -105,8 +104,7 @@ public sealed class KvCollection<T> where T : class
     /// runs again after a conflict.
     /// </summary>
     /// <returns>The function's result, or null if there is no record with the primary key.</returns>
-    /// <exception cref="KvInvalidArgumentException">The function has changed the primary key, or the collection has
-    /// client-side indexes.</exception>
+    /// <exception cref="KvInvalidArgumentException">The function has changed the primary key.</exception>
     /// <inheritdoc cref="PutAsync(T, CancellationToken)" path="/exception"/>
     public Task<T?> EditAsync(KvKeyPart[] primaryKey, Func<T, T> edit, CancellationToken cancellationToken = default) =>
         _keys.RunAsync(transaction => EditAsync(transaction, primaryKey, edit, cancellationToken), cancellationToken);
@@ -116,7 +114,7 @@ public sealed class KvCollection<T> where T : class
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(edit);
-        await CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckWriteAsync(cancellationToken).ConfigureAwait(false);
         NotNull(transaction).ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
         return await _writer.EditAsync(transaction, primaryKey, edit, cancellationToken).ConfigureAwait(false);
     }
@@ -152,7 +150,7 @@ public sealed class KvCollection<T> where T : class
     public Task<KvPage<T>> QueryAsync(KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) => ReadPageAsync(null, index, query ?? new(), cancellationToken);
 
-    /// <summary>Reads a page of an index in a transaction. Only a client-side index accepts a snapshot too.</summary>
+    /// <summary>Reads a page of an index in a transaction. A snapshot is refused.</summary>
     /// <inheritdoc cref="QueryAsync(KvIndex{T}, KvCollectionQuery?, CancellationToken)" path="/exception"/>
     public Task<KvPage<T>> QueryAsync(IKvReader reader, KvIndex<T> index, KvCollectionQuery? query = null,
         CancellationToken cancellationToken = default) =>
@@ -189,19 +187,19 @@ public sealed class KvCollection<T> where T : class
     /// <exception cref="KvUniqueViolationException">Two stored records have the same value in a unique index. Change
     /// or delete one of them and call this method again, or drop the index.</exception>
     /// <exception cref="KvPreconditionFailedException">The name has another definition, the index was dropped during
-    /// its build, or it cannot hold a stored record.</exception>
-    /// <exception cref="KvInvalidArgumentException">A definition is invalid, or a client-side index cannot hold a
-    /// stored record.</exception>
+    /// its build, it cannot hold a stored record, or it is not unique and would replace a unique one.</exception>
+    /// <exception cref="KvInvalidArgumentException">A definition is invalid.</exception>
     public async Task BuildIndexesAsync(CancellationToken cancellationToken = default)
     {
-        foreach (var index in _schema.ClientIndexes)
-            await _builder.BuildAsync(index, cancellationToken).ConfigureAwait(false);
-        if (_schema.ServerIndexes.Count == 0) return;
-        foreach (var index in _schema.ServerIndexes)
+        if (_schema.Indexes.Count == 0) return;
+        var replaced = await _clientSide.FindReplacedAsync(cancellationToken).ConfigureAwait(false);
+
+        foreach (var index in _schema.Indexes)
             await ReportDuplicateAsync(_server.CreateAsync(index, cancellationToken)).ConfigureAwait(false);
-        var clientSide = await _schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var index in _schema.ServerIndexes.Where(index => clientSide.ContainsKey(index.Name)))
-            await _builder.DropAsync(index.Name, cancellationToken).ConfigureAwait(false);
+
+        // Until here, writes are refused unless they maintain the client-side indexes, which keep their values unique.
+        foreach (var index in replaced)
+            await _clientSide.DropAsync(index, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -217,23 +215,22 @@ public sealed class KvCollection<T> where T : class
             + "KvTenantCollection to drop it for all tenants.");
 
     /// <summary>
-    /// Permanently rules out client-side indexes, so that each write to a collection without indexes is one command
-    /// instead of a transaction that checks for them. Indexes that the cluster maintains can still be added. Other
-    /// processes notice the seal at their next write, and repeated calls are safe.
+    /// Permanently prevents earlier packages from adding client-side indexes. The call is not needed, because the first
+    /// write to a collection without indexes does the same.
     /// </summary>
-    /// <remarks>Upgrade all applications first, because packages before 0.7.0 refuse a sealed collection.</remarks>
-    /// <exception cref="KvPreconditionFailedException">A client-side index is declared or stored.</exception>
-    public Task SealAsync(CancellationToken cancellationToken = default) => _schema.SealAsync(cancellationToken);
+    /// <exception cref="KvPreconditionFailedException">A client-side index is stored.</exception>
+    public Task SealAsync(CancellationToken cancellationToken = default) => _clientSide.SealAsync(cancellationToken);
 
     /// <summary>Returns a view that shares the declaration, and the check of the indexes, with this object.</summary>
     /// <param name="keys">A client whose prefix ends with the tenant.</param>
     /// <param name="tenant">The tenant.</param>
     internal KvCollection<T> ViewOf(IKvOperations keys, string tenant) => new(keys, _schema, _server, tenant);
 
-    private async ValueTask CheckAsync(CancellationToken cancellationToken)
+    private async ValueTask CheckWriteAsync(CancellationToken cancellationToken)
     {
         await _server.CheckAsync(cancellationToken).ConfigureAwait(false);
         await _foreignKeys.CheckAsync(cancellationToken).ConfigureAwait(false);
+        await _clientSide.CheckAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>A record that seems to be missing may be stored under another key.</summary>
@@ -266,17 +263,17 @@ public sealed class KvCollection<T> where T : class
     private async Task DropAsync(string name, CancellationToken cancellationToken)
     {
         // While a client-side index is being replaced, both have the name, and the declaration shows which is meant.
-        var isClientSide = _schema.ClientIndexes.Any(index => index.Name == name)
-            || (_schema.ServerIndexes.All(index => index.Name != name)
-                && (await _schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false)).ContainsKey(name));
-        await (isClientSide ? _builder.DropAsync(name, cancellationToken) : _server.DropAsync(name, cancellationToken))
-            .ConfigureAwait(false);
+        var isClientSide = _schema.Indexes.All(index => index.Name != name)
+            && (await _clientSide.ListAsync(cancellationToken).ConfigureAwait(false)).ContainsKey(name);
+
+        if (isClientSide) await _clientSide.DropAsync(name, cancellationToken).ConfigureAwait(false);
+        else await _server.DropAsync(name, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task StoreAsync(IKvTransactionContext? transaction, T record, ExistingRecord existing,
         CancellationToken cancellationToken)
     {
-        await CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckWriteAsync(cancellationToken).ConfigureAwait(false);
         await ReportDuplicateAsync(_writer.StoreAsync(transaction, record, existing, cancellationToken))
             .ConfigureAwait(false);
         transaction?.ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
@@ -285,18 +282,14 @@ public sealed class KvCollection<T> where T : class
     private async Task<bool> RemoveAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,
         CancellationToken cancellationToken)
     {
-        await CheckAsync(cancellationToken).ConfigureAwait(false);
+        await CheckWriteAsync(cancellationToken).ConfigureAwait(false);
         return await _writer.DeleteAsync(transaction, primaryKey, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<KvPage<T>> ReadPageAsync(IKvReader? reader, KvIndex<T> index, KvCollectionQuery query,
-        CancellationToken cancellationToken)
-    {
-        index = _schema.Declared(index);
-        return await (index.ServerFields is null
-            ? _reader.QueryAsync(reader, index, query, cancellationToken)
-            : _server.QueryAsync(reader, index, _tenant, query, cancellationToken)).ConfigureAwait(false);
-    }
+        CancellationToken cancellationToken) =>
+        await _server.QueryAsync(reader, _schema.Declared(index), _tenant, query, cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>A query without values would select every record.</summary>
     private static KvCollectionQuery Lookup(KvKeyPart[] values) => values is { Length: > 0 }

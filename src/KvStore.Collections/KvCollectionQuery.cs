@@ -26,8 +26,7 @@ public sealed class KvCollectionQuery
     public KvKeyPart? Before { get; init; }
 
     /// <summary>
-    /// The text with which the next field starts. It cannot be combined with a bound, and requires an index from
-    /// <see cref="KvIndex"/>.
+    /// The text with which the next field starts. It cannot be combined with a bound, and requires an index.
     /// </summary>
     public string? StartsWith { get; init; }
 
@@ -73,8 +72,7 @@ public sealed class KvCollectionQuery
     {
         var prefix = PrefixIn(name);
         if (StartsWith is not null)
-            throw new KvInvalidArgumentException(
-                "StartsWith needs an index that is declared with KvIndex.On or KvIndex.Unique.");
+            throw new KvInvalidArgumentException("StartsWith needs an index. Declare one, and call QueryAsync.");
         if ((From is not null && After is not null) || (Through is not null && Before is not null))
             throw new KvInvalidArgumentException(
                 "A query can have only one lower bound (From or After) and one upper bound (Through or Before).");

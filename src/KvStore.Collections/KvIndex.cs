@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Linq.Expressions;
 using KvStore.Client;
 using KvStore.Client.Indexes;
@@ -38,34 +37,17 @@ public static class KvIndex
 /// <summary>The declaration of an index, as <see cref="KvIndex"/> returns it. Immutable.</summary>
 public sealed class KvIndex<T> where T : class
 {
-    /// <summary>
-    /// Deprecated: use <see cref="KvIndex"/>. Declares a client-side index, as in release 0.5.0. Only this library
-    /// maintains it, so every other write of a record makes it wrong.
-    /// </summary>
-    /// <param name="name">The name, which consists of ASCII letters, digits, <c>-</c> and <c>_</c>. It identifies the
-    /// stored index, so choose a new name whenever the fields or <see cref="IsUnique"/> change.</param>
-    /// <param name="fields">Returns the indexed fields of a record, such as <c>order => [order.Customer, order.Date]
-    /// </c>, or no fields to leave the record out of the index. The result must depend only on the record.</param>
-    /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public KvIndex(string name, Func<T, KvKeyPart[]> fields)
+    internal KvIndex(string name, IndexedProperties fields)
     {
-        ArgumentNullException.ThrowIfNull(fields);
-        (Name, ClientFields) = (Names.Validate(name, "an index"), fields);
+        Name = Names.Validate(name, "an index");
+        Fields = fields;
     }
-
-    internal KvIndex(string name, IndexedProperties properties) =>
-        (Name, ServerFields) = (Names.Validate(name, "an index"), properties);
 
     /// <summary>The name of the index.</summary>
     public string Name { get; }
 
-    /// <summary>Whether two records must not have the same values in all fields. The default is false.</summary>
-    public bool IsUnique { get; init; }
+    /// <summary>Whether two records must not have the same values in all fields.</summary>
+    public bool IsUnique { get; internal init; }
 
-    /// <summary>The fields of a client-side index, or null if the cluster maintains the index.</summary>
-    internal Func<T, KvKeyPart[]>? ClientFields { get; }
-
-    /// <summary>The fields of an index that the cluster maintains, or null for a client-side index.</summary>
-    internal IndexedProperties? ServerFields { get; }
+    internal IndexedProperties Fields { get; }
 }

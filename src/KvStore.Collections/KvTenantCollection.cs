@@ -5,14 +5,13 @@ namespace KvStore.Collections;
 
 /// <summary>
 /// A collection that each tenant has for itself. Its indexes are per tenant, so a unique index is unique within a
-/// tenant, and a write or a query normally involves only the tenant's Raft group. Indexes require cluster version 8.
+/// tenant, and a write or a query normally involves only the tenant's Raft group.
 /// The object is thread-safe. Keep it, because its first use compares the declared indexes with those of the cluster.
 /// </summary>
 /// <remarks>
 /// A record is stored under the prefix, the tenant, a slash and <c>KvKey.Of(name, primaryKey…)</c>, for example
 /// <c>tenant/acme/users/i:a7#</c>. Collections with the same prefix therefore keep all data of a tenant together, and
-/// their indexes need different names. From cluster version 9 on, a query requires only permission to read its
-/// tenant's records.
+/// their indexes need different names. A query requires only permission to read its tenant's records.
 /// </remarks>
 public sealed class KvTenantCollection<T> where T : class
 {
@@ -29,8 +28,8 @@ public sealed class KvTenantCollection<T> where T : class
     /// <param name="name">The name, which consists of ASCII letters, digits, <c>-</c> and <c>_</c>.</param>
     /// <param name="primaryKey">Returns the fields that identify a record within its tenant.</param>
     /// <param name="indexes">The indexes from <see cref="KvIndex"/>, without a field for the tenant.</param>
-    /// <exception cref="KvInvalidArgumentException">The name is invalid, two indexes have the same name, an index is
-    /// client-side, or a field cannot be indexed.</exception>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid, two indexes have the same name, or a field
+    /// cannot be indexed.</exception>
     public KvTenantCollection(IKvClient client, string prefix, string name, Func<T, KvKeyPart[]> primaryKey,
         params KvIndex<T>[] indexes)
     {

@@ -3,27 +3,25 @@ using KvStore.Client;
 
 namespace KvStore.Testing.Tests;
 
-/// <summary>
-/// Simulates an application's own wrapper around a client. The wrapper has its own serializer, and throws if indexes or
-/// snapshots are used.
-/// </summary>
+/// <summary>A wrapper around a client, with which a test observes, refuses or answers calls.</summary>
 public class ClientWrapper : DispatchProxy
 {
     private IKvOperations? _inner;
-    private IKvSerializer? _serializer;
+    private Func<string, string?, object?>? _intercept;
 
-    public static IKvOperations Of(IKvOperations inner, IKvSerializer serializer)
+    /// <param name="inner">The client.</param>
+    /// <param name="intercept">Receives the method's name and its key, if it has one. Returns the result of the call,
+    /// or null to forward the call.</param>
+    public static IKvOperations Of(IKvOperations inner, Func<string, string?, object?> intercept)
     {
         var keys = Create<IKvOperations, ClientWrapper>();
         var wrapper = (ClientWrapper)keys;
-        (wrapper._inner, wrapper._serializer) = (inner, serializer);
+        wrapper._inner = inner;
+        wrapper._intercept = intercept;
         return keys;
     }
 
-    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Name switch
-    {
-        "get_Indexes" or "SnapshotAsync" => throw new NotSupportedException(),
-        "get_Serializer" => _serializer,
-        _ => targetMethod.Invoke(_inner, args),
-    };
+    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+        _intercept!(targetMethod!.Name, args is [KvBytes key, ..] ? key.ToString() : null)
+        ?? targetMethod.Invoke(_inner, args);
 }

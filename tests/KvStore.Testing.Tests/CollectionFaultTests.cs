@@ -1,103 +1,62 @@
 using KvStore.Client;
-using KvStore.Collections;
 using KvStore.Tests;
+using static KvStore.Testing.Tests.EarlierPackage;
 using static KvStore.Testing.Tests.Member;
 
 namespace KvStore.Testing.Tests;
 
 /// <summary>
-/// Tests collections under concurrent writers and node failures. The seed determines each writer's operations and the
-/// faults, but not how they interleave.
+/// Replaces client-side indexes under earlier writers and a node failure. The seed determines each writer's records,
+/// but not how the writers interleave.
 /// </summary>
 public sealed class CollectionFaultTests
 {
-    private const int Members = 350, Writers = 4, WritesPerPhase = 12;
+    private const int Members = 350, Writers = 3;
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestSize.Of(1, 8))];
 
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Category", "Long")]
-    public async Task EveryIndexMatchesAScanAfterConcurrentWritesKillsAndABuild(int seed)
+    public async Task AReplacementAdmitsNoDuplicateAndMissesNoRecord(int seed)
     {
         await using var cluster = await KvTestCluster.StartAsync(nodes: 3);
-        var (client, random) = (cluster.Client, new Random(seed));
-        var older = Collection(client, ByEmail);
-        await client.RunAsync(tx => Task.WhenAll(
-            Enumerable.Range(0, Members).Select(id => older.InsertAsync(tx, new(id, $"{id}")))));
+        var client = cluster.Client;
+        var random = new Random(seed);
+        await CreateAsync(client, [.. Enumerable.Range(0, Members).Select(id => new Member(id, $"{id}"))]);
         var records = (await client.Cluster.SplitRangeAsync("members/")).Single(part => part.Keys.Start == "members/");
         var map = await client.Cluster.MapAsync();
         await client.Cluster.MoveRangeAsync(records.Id, map.Groups.First(g => g.Id != 0 && g.Id != records.Group).Id);
-        var newer = Enumerable.Range(0, Writers).Select(_ => cluster.CreateClient()).ToList();
-
-        // The first builder stops halfway, and two others resume its build while the records' leader is killed.
-        var stopping = new KvIndex<Member>(ByCity.Name, member =>
-            member.Id < Members / 3 ? throw new OperationCanceledException() : [member.City, member.Age]);
-        await Task.WhenAll(WriteAsync(), Assert.ThrowsAsync<OperationCanceledException>(
-            () => Collection(client, ByEmail, stopping).BuildIndexesAsync()));
-        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => older.PutAsync(new(0, null)));
-        await Task.WhenAll([WriteAsync(), KillAsync("members/", id: -1),
-            .. newer.Take(2).Select(builder => Collection(builder, ByEmail, ByCity).BuildIndexesAsync())]);
-        await Task.WhenAll(WriteAsync(), KillAsync("members.catalog/", id: -2));
-
         var members = Collection(client, ByEmail, ByCity);
+        var lastId = Members;
+
+        var replacement = ReplaceAsync();
+        await Task.WhenAll([replacement, .. Enumerable.Range(0, Writers).Select(_ => WriteAsync(new(random.Next())))]);
+
         var all = await client.ScanAsync<Member>("members/").Select(entry => entry.Value).ToListAsync();
-        Assert.Equal(2, all.Count(member => member.Id < 0));
-        Assert.Contains(all, member => member.City != "Oslo");
-        Assert.Equal(all.Where(member => member.Email is not null).OrderBy(m => m.Email, StringComparer.Ordinal),
-            await ReadAsync(members, ByEmail));
-        Assert.Equal(all.OrderBy(member => member.City, StringComparer.Ordinal).ThenBy(member => member.Age),
-            await ReadAsync(members, ByCity));
+        Assert.Distinct(all.Select(member => member.Email));
+        Assert.Equal((all.Count, all.Count), (await members.CountAsync(ByEmail), await members.CountAsync(ByCity)));
+        Assert.Equal((Sealed, 1), (await client.GetStringAsync(CatalogKey), await client.CountAsync("members.")));
 
-        Task WriteAsync() => Task.WhenAll(newer.Select(writer => WriteRandomlyAsync(writer, new(random.Next()))));
-
-        // Kills the leader between the reads and the commit of an insert, which must succeed nevertheless.
-        async Task KillAsync(string key, int id)
+        async Task ReplaceAsync()
         {
-            var leader = await cluster.LeaderOfAsync(key);
-            await client.RunAsync(async tx =>
+            var leader = await cluster.LeaderOfAsync(CatalogKey);
+            await leader.KillAsync();
+            await Task.WhenAll(members.BuildIndexesAsync(), leader.RestartAsync(),
+                Collection(cluster.CreateClient(), ByEmail, ByCity).BuildIndexesAsync());
+        }
+
+        // At least half of the email addresses are taken.
+        async Task WriteAsync(Random draws)
+        {
+            var writer = cluster.CreateClient();
+            while (!replacement.IsCompleted)
             {
-                await Collection(client, ByEmail, ByCity).InsertAsync(tx, new(id, $"{id}"));
-                await leader.KillAsync();
-            });
-            await leader.RestartAsync();
+                var member = new Member(Interlocked.Increment(ref lastId), $"{draws.Next(2 * Members)}");
+                var failure = await Record.ExceptionAsync(
+                    () => writer.RunAsync(tx => TryInsertAsync(writer, tx, member)));
+                Assert.True(failure is null or KvException { Reason: KvErrorReason.UniqueViolation }, $"{failure}");
+            }
         }
-    }
-
-    private static async Task WriteRandomlyAsync(KvClient client, Random random)
-    {
-        var members = Collection(client, ByEmail, ByCity);
-        for (var write = 0; write < WritesPerPhase; write++)
-        {
-            var (first, second) = (RandomMember(random), RandomMember(random));
-            var failure = await Record.ExceptionAsync(() => random.Next(4) switch
-            {
-                0 => members.DeleteAsync([first.Id]),
-                1 => members.InsertAsync(first),
-                2 => members.PutAsync(first),
-                _ => client.RunAsync(tx => Task.WhenAll(members.PutAsync(tx, first), members.PutAsync(tx, second))),
-            });
-            Assert.True(failure is null or KvUniqueViolationException, failure?.ToString());
-        }
-    }
-
-    /// <summary>
-    /// Returns a random member. There are only 24 ids and email addresses, so that writers collide. The ids are 16
-    /// apart, so that every step of the index build covers some of them.
-    /// </summary>
-    private static Member RandomMember(Random random) => new(random.Next(24) * 16,
-        random.Next(5) == 0 ? null : $"{random.Next(24) * 16}", $"city{random.Next(3)}", random.Next(3));
-
-    private static async Task<List<Member>> ReadAsync(KvCollection<Member> members, KvIndex<Member> index)
-    {
-        List<Member> found = [];
-        string? cursor = null;
-        do
-        {
-            (var items, cursor) = await members.QueryAsync(index, new() { Cursor = cursor });
-            found.AddRange(items);
-        }
-        while (cursor is not null);
-        return found;
     }
 }

@@ -155,23 +155,12 @@ public sealed class IndexedCollectionTests(OneNode node)
         {
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, IgnoreReadOnlyProperties = true,
         });
-        var keys = ClientWrapper.Of(_client, sparse);
+        var keys = _client.WithSerializer(sparse);
         KvIndex<Issue>[] refused = [KvIndex.On<Issue>("a", i => i.Previous), KvIndex.On<Issue>("a", i => i.Path)];
 
         Assert.All(refused, index => Assert.Contains("omits",
             Assert.Throws<KvInvalidArgumentException>(() => Collection(keys, index)).Message));
         Assert.Null(Record.Exception(() => Collection(keys, BySlug, KvIndex.On<Issue>("a", i => i.Status))));
-    }
-
-    [Fact]
-    public async Task ACollectionWorksThroughAWrapperFromAnEarlierRelease()
-    {
-        var issues = Collection(ClientWrapper.Of(_client, _client.Serializer));
-        await issues.PutAsync(new(1));
-
-        await issues.DropIndexAsync("old");
-
-        Assert.Equal("1", Ids(await issues.ListAsync()));
     }
 
     [Fact]
@@ -273,27 +262,6 @@ public sealed class IndexedCollectionTests(OneNode node)
             () => _client.RunAsync(tx => issues.CountAsync(tx, BySlug)));
         var snapshot = await _client.Keyspace("tracker").SnapshotAsync();
         await Assert.ThrowsAsync<KvInvalidArgumentException>(() => issues.QueryAsync(snapshot, BySlug));
-    }
-
-    [Fact]
-    public async Task ACollectionWithClientSideIndexesIsAdoptedWithoutRewritingItsRecords()
-    {
-        await Member.Collection(_client, Member.ByEmail, Member.ByCity).PutAsync(new(1, "ann"));
-        var before = await _client.GetAsync(KvKey.Of("members", 1));
-        var byEmail = KvIndex.Unique<Member>("email", member => member.Email);
-        var mixed = Member.Collection(_client, byEmail, Member.ByCity);
-        var adopted = Member.Collection(_client, byEmail);
-
-        await mixed.BuildIndexesAsync();
-        await Assert.ThrowsAsync<KvUniqueViolationException>(() => mixed.PutAsync(new(2, "ann")));
-        await mixed.PutAsync(new(2, "bob"));
-        Assert.Equal(2, (await mixed.QueryAsync(Member.ByCity)).Items.Count);
-        await RefusedAsync("'city' of the collection 'members' is a client-side index", adopted.PutAsync(new(3, "eve")));
-        await adopted.DropIndexAsync("city");
-        await adopted.PutAsync(new(3, "eve"));
-
-        Assert.Equal(before, await _client.GetAsync(KvKey.Of("members", 1)));
-        Assert.Equal((3, 0), (await adopted.CountAsync(byEmail), await _client.CountAsync("members.index.")));
     }
 
     private async Task<KvCollection<Issue>> BuildAsync(params KvIndex<Issue>[] indexes)

@@ -60,7 +60,6 @@ public sealed class TenantCollectionTests(OneNode node)
     {
         Assert.Throws<KvInvalidArgumentException>(() => Declare("members").For("acme/members"));
         Assert.Throws<KvInvalidArgumentException>(() => Declare("members").For(""));
-        Assert.Throws<KvInvalidArgumentException>(() => Declare("members", new KvIndex<Member>("id", m => [m.Id])));
         Assert.Throws<KvInvalidArgumentException>(() => KvIndex.On<Member>("login", KvIndexField.Tenant()));
     }
 

@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Jepsen.Workloads.AcrossRanges;
-using KvStore.Jepsen.Workloads.Collections;
 using KvStore.Jepsen.Workloads.EtcdApi;
 using KvStore.Jepsen.Workloads.HttpApi;
 using KvStore.Jepsen.Workloads.HttpSdks;
@@ -80,8 +79,6 @@ internal static class WorkloadList
         new("indexes", "writes, races and queries on secondary indexes",
             () => new IndexWorkload(), IndexHistory.Judge),
         BasicWorkloads.Seats,
-        new("collection", "writes of a collection with client-side indexes, and snapshots of its entries",
-            () => new CollectionWorkload(), CollectionHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",
             () => new StreamWorkload(), ExactlyOnceHistory.Judge),
         new("scheduler", "one-off and cron jobs whose workers fail or pause, and must complete each occurrence once",

@@ -3,33 +3,23 @@ using KvStore.Client;
 
 namespace KvStore.Collections.Internal;
 
-/// <summary>
-/// The stored list of a collection's client-side indexes (docs/internals/formats/collections.md). Every write reads it
-/// in its transaction, so none can commit on the basis of an outdated list.
-/// </summary>
+/// <summary>The stored list of a collection's client-side indexes (docs/internals/formats/collections.md).</summary>
 internal sealed record Catalog(int Format, Dictionary<string, CatalogEntry> Indexes)
 {
-    public const int CurrentFormat = 1;
+    private const int OpenFormat = 1;
 
-    /// <summary>
-    /// The format of a catalog that stays empty forever, so that writes need not read it. Earlier libraries refuse this
-    /// format, which keeps them from adding an index.
-    /// </summary>
+    /// <summary>The format of a catalog to which no package adds an index, so that writes need not read it.</summary>
     public const int SealedFormat = 2;
 
-    /// <summary>The catalog of a collection whose indexes are all maintained by the cluster.</summary>
-    public static Catalog Unused { get; } = new(CurrentFormat, []) { IsStored = true };
-
-    /// <summary>False for the catalog of a collection that has not been written yet.</summary>
-    internal bool IsStored { get; private init; }
-
-    public static Catalog Parse(KvKey key, string json)
+    /// <summary>A missing key is an open catalog without indexes.</summary>
+    public static Catalog Parse(KvKey key, KvEntry? stored)
     {
+        if (stored is not { } entry) return new(OpenFormat, []);
         try
         {
-            if (JsonSerializer.Deserialize(json, CatalogJson.Default.Catalog)
-                is { Format: CurrentFormat or SealedFormat } catalog)
-                return catalog with { IsStored = true };
+            if (JsonSerializer.Deserialize(entry.Value.Span, CatalogJson.Default.Catalog)
+                is { Format: OpenFormat or SealedFormat } catalog)
+                return catalog;
         }
         catch (JsonException e)
         {
@@ -37,6 +27,11 @@ internal sealed record Catalog(int Format, Dictionary<string, CatalogEntry> Inde
         }
         throw Unreadable(key, null);
     }
+
+    /// <summary>Returns the name of an index that writers would have to maintain, or null if there is none.</summary>
+    public string? FindIndexInUse() => Indexes.FirstOrDefault(index => index.Value.State != IndexState.Dropping).Key;
+
+    public Catalog SealedIfUnused() => FindIndexInUse() is null ? this with { Format = SealedFormat } : this;
 
     public KvBytes ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, CatalogJson.Default.Catalog);
 

@@ -10,49 +10,38 @@ namespace KvStore.Collections.Internal;
 internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) where T : class
 {
     private readonly Dictionary<string, IndexedField[]> _fields =
-        schema.ServerIndexes.ToDictionary(index => index.Name, index => index.ServerFields!.For(keys.Serializer));
+        schema.Indexes.ToDictionary(index => index.Name, index => index.Fields.For(keys.Serializer));
 
     private volatile bool _isChecked;
 
     /// <summary>
-    /// Checks, on the first use of the collection, that the cluster has the indexes as they are declared, and that no
-    /// client-side index would be left behind. Otherwise a forgotten or changed index would silently admit duplicates.
+    /// Checks, on the first use of the collection, that the cluster has the indexes as they are declared. Otherwise a
+    /// forgotten or changed index would silently admit duplicates.
     /// </summary>
     public async ValueTask CheckAsync(CancellationToken cancellationToken)
     {
         if (_isChecked) return;
-        foreach (var index in schema.ServerIndexes)
+        foreach (var index in schema.Indexes)
             if (await FindProblemAsync(index, cancellationToken).ConfigureAwait(false) is { } problem)
                 throw new KvPreconditionFailedException($"{schema.Describe(index.Name)} {problem}");
-        if (!schema.UsesCatalog
-            && (await schema.ReadClientIndexesAsync(cancellationToken).ConfigureAwait(false))
-                .FirstOrDefault(stored => stored.Value.State != IndexState.Dropping).Key is { } name)
-            throw new KvPreconditionFailedException(
-                $"{schema.Describe(name)} is a client-side index, which this declaration would not maintain. Call "
-                + "BuildIndexesAsync to replace it with a declared index of the same name, or DropIndexAsync.");
         _isChecked = true;
     }
 
     public Task CreateAsync(KvIndex<T> index, CancellationToken cancellationToken) =>
         keys.Indexes.CreateAsync(DefinitionOf(index), progress: null, cancellationToken);
 
-    /// <summary>Lists the indexes first, which unlike a drop is not an error on a cluster without indexes.</summary>
     public async Task DropAsync(string name, CancellationToken cancellationToken)
     {
-        IReadOnlyList<KvIndexStatus> stored;
-        try
-        {
-            stored = await keys.Indexes.ListAsync(schema.IndexPrefix, cancellationToken).ConfigureAwait(false);
-        }
-        catch (NotSupportedException) when (schema.ServerIndexes.Count == 0)
-        {
-            // An application's wrapper of a client that was written for 0.5.0 can only mean a client-side index.
-            return;
-        }
         // The collections of tenants share their prefix, so an index with this name may belong to another one.
-        if (stored.Any(index => index.Definition.Name == name && index.Definition.Prefix == schema.IndexPrefix
-            && (schema.TenantField is not { } tenant || index.Definition.Fields[0] == tenant)))
-            await keys.Indexes.DropAsync(schema.IndexPrefix, name, cancellationToken).ConfigureAwait(false);
+        if (schema.TenantField is { } tenant)
+        {
+            var stored = await keys.Indexes.ListAsync(schema.IndexPrefix, cancellationToken).ConfigureAwait(false);
+            var isOwn = stored.Select(index => index.Definition)
+                .Any(index => index.Name == name && index.Prefix == schema.IndexPrefix && index.Fields[0] == tenant);
+            if (!isOwn) return;
+        }
+
+        await keys.Indexes.DropAsync(schema.IndexPrefix, name, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Queries in a transaction, or on its own if the reader is null.</summary>
@@ -79,11 +68,8 @@ internal sealed class ServerIndexes<T>(IKvOperations keys, Schema<T> schema) whe
     public async Task<long> CountAsync(IKvTransactionContext? transaction, KvIndex<T> index, string? tenant,
         KvCollectionQuery query, CancellationToken cancellationToken)
     {
-        if (!_fields.TryGetValue(index.Name, out var fields))
-            throw new KvInvalidArgumentException(
-                $"{schema.Describe(index.Name)} is client-side, so it cannot count. Declare it with KvIndex.On.");
         await CheckAsync(cancellationToken).ConfigureAwait(false);
-        var request = query.ToIndexQuery(fields, tenant);
+        var request = query.ToIndexQuery(_fields[index.Name], tenant);
         return await (transaction is null
             ? keys.Indexes.CountAsync(schema.IndexPrefix, index.Name, request, cancellationToken)
             : keys.Indexes.CountAsync(transaction, schema.IndexPrefix, index.Name, request, cancellationToken))

@@ -8,8 +8,8 @@ namespace Release5;
 
 sealed record Customer(int Id, string Email, string? City)
 {
-    public static readonly KvIndex<Customer> ByEmail = new("email", c => [c.Email]) { IsUnique = true };
-    public static readonly KvIndex<Customer> ByCity = new("city", c => c.City is null ? [] : [c.City, c.Id]);
+    public static readonly KvIndex<Customer> ByEmail = KvIndex.Unique<Customer>("email", c => c.Email);
+    public static readonly KvIndex<Customer> ByCity = KvIndex.On<Customer>("city", c => c.City, c => c.Id);
 }
 
 /// <summary>Reads the collections, cursors, tuple keys and recipes that the packages of 0.5.0 stored in the keyspace "apps", with LockScope=Keyspace.</summary>
@@ -25,7 +25,6 @@ sealed class Stored(KvClient client)
     ];
 
     private static readonly TimeSpan Century = TimeSpan.FromDays(36500);
-    private static readonly KvCollectionQuery InOslo = new() { Equal = ["Oslo"], Size = 2 };
     private readonly KvCollection<Customer> _customers = new(client, "customers", c => [c.Id], Customer.ByEmail, Customer.ByCity);
     // The index "email" of the collection "guests" is half built: its build stopped at a duplicate, after the last 200 of 250 records.
     private readonly KvCollection<Customer> _oldGuests = new(client, "guests", c => [c.Id]), _guests = new(client, "guests", c => [c.Id], Customer.ByEmail);
@@ -48,22 +47,25 @@ sealed class Stored(KvClient client)
     /// <summary>Checks what a backup contains too.</summary>
     public async Task ReadDataAsync()
     {
-        await Check("a stored collection and its indexes", async () =>
+        await Check("a stored collection and the replacement of its client-side indexes", async () =>
         {
+            await Throws<KvPreconditionFailedException>(() => new KvCollection<Customer>(client, "customers", c => [c.Id]).DeleteAsync([1]));
+            await _customers.BuildIndexesAsync();
             Is(("1,2,3,4,6,7,8,9", "1,2,4,7,8"), (Ids(await _customers.ListAsync()), Ids(await _customers.QueryAsync(Customer.ByCity))), "records");
             That(await _customers.FindAsync(Customer.ByEmail, ["moved@example.com"]) is (2, _, "Oslo") && await _customers.FindAsync(Customer.ByEmail, ["2@example.com"]) is null, "the unique index");
             var cursor = await client.GetStringAsync("kept/query");
-            Is("4,7", Ids(await _customers.QueryAsync(Customer.ByCity, new() { Equal = InOslo.Equal, Cursor = cursor })), "a stored cursor");
+            await Throws<KvInvalidArgumentException>(() => _customers.QueryAsync(Customer.ByCity, new() { Equal = ["Oslo"], Cursor = cursor }));
             await Throws<KvUniqueViolationException>(() => _customers.PutAsync(new(10, "9@example.com", null)));
             await _customers.PutAsync(new(1, "5@example.com", "São Paulo"));
-            Is(("2,4,7,1,8", 0L), (Ids(await _customers.QueryAsync(Customer.ByCity)), await client.CountAsync(KvKey.Of("customers.index.email", "1@example.com"))), "a write replaces the stored entries");
+            Is(("2,4,7,1,8", 0L), (Ids(await _customers.QueryAsync(Customer.ByCity)), await client.CountAsync("customers.index.")), "the new indexes have replaced the stored entries");
         });
 
-        await Check("a half-built index is enforced, and its build resumes", async () =>
+        await Check("a half-built index stops writes until it is dropped or replaced", async () =>
         {
             await Throws<KvPreconditionFailedException>(() => _guests.QueryAsync(Customer.ByEmail));
             await Throws<KvPreconditionFailedException>(() => _oldGuests.PutAsync(new(251, "251@example.com", null)));
             await Throws<KvUniqueViolationException>(() => _guests.BuildIndexesAsync());
+            await _oldGuests.DropIndexAsync("email");
             await _guests.PutAsync(new(7, "7@example.com", null));
             await _guests.BuildIndexesAsync();
             Is((250, 240), ((await _guests.QueryAsync(Customer.ByEmail, new() { Size = 1000 })).Items.Count, (await _guests.FindAsync(Customer.ByEmail, ["240@example.com"]))?.Id), "the finished index");

@@ -10,13 +10,13 @@ public sealed record Note(int Id, string Text)
 {
     public static KvCollection<Note> In(IKvOperations keys) => new(keys, "notes", note => [note.Id]);
 
-    /// <summary>A sealed collection has its records, and refuses an index that clients would maintain.</summary>
+    /// <summary>A sealed collection has its records, and stays sealed.</summary>
     public static async Task CompareAsync(IKvOperations keys, string text)
     {
-        await Throws<KvException>(() => new KvCollection<Note>(keys, "notes", note => [note.Id], new KvIndex<Note>("text", note => [note.Text])).BuildIndexesAsync());
         Is(text, (await In(keys).GetAsync([1]))?.Text, "the record");
         await In(keys).PutAsync(new(1, text));
         await In(keys).SealAsync();
+        Is("""{"format":2,"indexes":{}}""", await keys.GetStringAsync("notes.catalog/"), "the catalog");
     }
 }
 
