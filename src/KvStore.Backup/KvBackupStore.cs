@@ -10,7 +10,6 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Backup;
@@ -128,9 +127,6 @@ public sealed class KvBackupStore : IDisposable
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        await new ConnectedCluster(client).RequireAsync(map, ClusterFeature.HoldingHistory, cancellationToken)
-            .ConfigureAwait(false);
         var history = client.Cluster.History;
         if (!await history.ReleaseInKeyspacesAsync(name, keyspaces, cancellationToken).ConfigureAwait(false))
             throw new KvBackupException(KvBackupError.NotFound,

@@ -3,7 +3,6 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Standby;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -11,7 +10,7 @@ namespace KvStore.Backup;
 
 /// <summary>Runs and promotes a standby, which is a cluster that follows the continuous backup of another.</summary>
 /// <remarks>
-/// The operations require cluster version 6 and an administrator. Each can be repeated after a failure, and throws the
+/// The operations require an administrator. Each can be repeated after a failure, and throws the
 /// same exceptions as those of <see cref="KvBackupStore"/>. No client is ever disposed.
 /// </remarks>
 public sealed class KvStandby
@@ -106,7 +105,7 @@ public sealed class KvStandby
 
     /// <summary>
     /// Closes a primary that has returned after its standby was promoted. It then serves only stale reads, so that
-    /// readers move to the successor too. The call requires cluster version 7.
+    /// readers move to the successor too.
     /// </summary>
     /// <param name="successorClusterId">The id of the promoted standby.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -115,8 +114,6 @@ public sealed class KvStandby
     {
         ArgumentException.ThrowIfNullOrEmpty(successorClusterId);
         var map = await _site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        await _site.Cluster.RequireAsync(map, ClusterFeature.ReplacedPrimaries, cancellationToken)
-            .ConfigureAwait(false);
         if (map.ClusterId.Equals(successorClusterId, StringComparison.OrdinalIgnoreCase))
             throw new KvBackupException(KvBackupError.InvalidArgument,
                 "this cluster is the successor, so it was not closed. Give only the endpoints of the old primary.");

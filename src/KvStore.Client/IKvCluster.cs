@@ -19,6 +19,15 @@ public interface IKvCluster
     /// <inheritdoc cref="KvCluster.MapAsync"/>
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvCluster.CurrentMapAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken = default) => MapAsync(cancellationToken);
+
+    /// <inheritdoc cref="KvCluster.NewestMapAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken cancellationToken = default) =>
+        Task.FromResult(known);
+
     /// <inheritdoc cref="KvCluster.StatusAsync"/>
     Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken = default);
 
@@ -34,20 +43,11 @@ public interface IKvCluster
         resume.Length == 0 ? ReadRangeAsync(range, revision, default, cancellationToken)
             : throw new NotSupportedException();
 
-    /// <inheritdoc cref="KvCluster.StartAboveAsync"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default);
-
     /// <inheritdoc cref="KvCluster.PrepareRestoreAsync"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
-        CancellationToken cancellationToken = default) => throw new NotSupportedException();
-
-    /// <inheritdoc cref="KvCluster.PrepareRestoreWithEtcdAsync"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    Task PrepareRestoreWithEtcdAsync(ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken = default) =>
-        PrepareRestoreAsync(revision, leases, cancellationToken);
+        throw new NotSupportedException();
 
     /// <inheritdoc cref="KvCluster.TransferLeadershipAsync"/>
     Task TransferLeadershipAsync(ulong group, ulong targetNode, CancellationToken cancellationToken = default);

@@ -1,7 +1,7 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// Creates, lists and drops keyspaces. Changes require cluster version 3 and the permission to administer the cluster.
+/// Creates, lists and drops keyspaces. Changes require the permission to administer the cluster.
 /// Use <see cref="IKvClient.Keyspace"/> to read and write the keys of a keyspace.
 /// </summary>
 public interface IKvKeyspaces
@@ -38,7 +38,7 @@ public interface IKvKeyspaces
     Task<KvKeyspaceInfo> SetQuotaAsync(string name, long? quotaBytes, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Replaces the placement policy of a keyspace. It requires cluster version 4. The cluster then moves replicas,
+    /// Replaces the placement policy of a keyspace. The cluster then moves replicas,
     /// ranges and leaders in the background. They match the policy once
     /// <see cref="KvKeyspaceStatus.PlacementViolation"/> is null.
     /// </summary>
@@ -47,9 +47,7 @@ public interface IKvKeyspaces
     /// <param name="cancellationToken">Cancels the wait. The policy may still be changed.</param>
     /// <exception cref="KvInvalidArgumentException">The policy is invalid.</exception>
     /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">
-    /// The nodes cannot meet the policy, or the cluster version is too low.
-    /// </exception>
+    /// <exception cref="KvPreconditionFailedException">The nodes cannot meet the policy.</exception>
     Task<KvKeyspaceInfo> PlaceAsync(string name, KvPlacement? placement,
         CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(PlaceAsync)}.");

@@ -64,6 +64,33 @@ public sealed class KvCluster : IKvCluster
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default) =>
         _direct.MapAsync(cancellationToken);
 
+    /// <summary>
+    /// Returns a map with every change that was complete before the call, which needs a quorum of the meta group.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public async Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken = default)
+    {
+        var map = await _calls.RepeatAsync(null, "cluster map", 0, _client.Options.Timeout,
+            static (node, options) => new Protocol.V1.Cluster.ClusterClient(node)
+                .GetMapAsync(new() { Linearizable = true }, options).ResponseAsync,
+            cancellationToken, outcomeOfLostAnswer: KvOutcome.NotApplied).ConfigureAwait(false);
+        _dispatcher.Topology.TryLearn(map);
+        return KvClusterMap.From(map);
+    }
+
+    /// <summary>
+    /// Asks each node of a map for its own map, and returns the newest one. The call needs no quorum, and waits up to
+    /// 3 s for the answers.
+    /// </summary>
+    /// <param name="known">The map that lists the nodes. It is returned if no node has a newer one.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(known);
+        return _direct.NewestMapAsync(known, cancellationToken);
+    }
+
     /// <summary>Returns the status of one node.</summary>
     /// <param name="endpoint">The node's client address, such as <c>127.0.0.1:7101</c> or
     /// <c>http://127.0.0.1:7101</c>.</param>
@@ -82,7 +109,8 @@ public sealed class KvCluster : IKvCluster
         KvNodeStatus.From(await _calls.RepeatAsync(null, "node status", 0, _client.Options.Timeout,
             static (node, options) => new Protocol.V1.Cluster.ClusterClient(node).StatusAsync(new(), options)
                 .ResponseAsync,
-            cancellationToken, outcomeOfLostAnswer: KvOutcome.NotApplied).ConfigureAwait(false));
+            cancellationToken, outcomeOfLostAnswer: KvOutcome.NotApplied, acceptsOldCluster: true)
+            .ConfigureAwait(false));
 
     /// <summary>
     /// Streams a consistent snapshot of a range in key order, for backups. The total duration is not limited. Any
@@ -128,43 +156,17 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
-    /// Makes all future revisions, fencing tokens, lease ids and client session ids greater than the given numbers, and
-    /// discards earlier history. A restore calls this so that a new cluster never reuses the numbers of the cluster
-    /// that it replaces. The call is idempotent.
-    /// </summary>
-    /// <param name="number">The lower bound for revisions, fencing tokens and client session ids.</param>
-    /// <param name="leaseNumber">The lower bound for the low 43 bits of lease ids.</param>
-    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 2.</exception>
-    /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default) =>
-        new RetryingCalls(_client).CallAsync("start_above", "start above", 0, _client.Options.Timeout,
-            (node, options) => new Backup.BackupClient(node).StartAboveAsync(
-                new StartAboveRequest { Number = number, LeaseNumber = leaseNumber }, options).ResponseAsync,
-            cancellationToken);
-
-    /// <summary>
     /// Prepares a new cluster for the restore of a backup, so that it never repeats a revision, fencing token, lease id
     /// or session id of the source cluster. The package KvStore.Backup calls this method. It is idempotent.
     /// </summary>
     /// <param name="revision">The highest revision that the source cluster is known to have issued.</param>
     /// <param name="leases">The newest known lease id of each group of the source cluster.</param>
+    /// <param name="etcdRevisions">The highest known revision of each etcd keyspace of the source. The keyspaces whose
+    /// revisions were below 10^14 stay below it.</param>
     /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
-    /// <exception cref="KvPreconditionFailedException">The node runs an earlier release, or the cluster version is
-    /// below 2. Nothing was changed.</exception>
     /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
-        CancellationToken cancellationToken = default) =>
-        PrepareRestoreWithEtcdAsync(revision, leases, new Dictionary<string, ulong>(), cancellationToken);
-
-    /// <summary>
-    /// Like <see cref="PrepareRestoreAsync"/>, but also takes the highest known revision of each etcd keyspace of the
-    /// source. From cluster version 7 on, the keyspaces whose revisions were below 10^14 then stay below it.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task PrepareRestoreWithEtcdAsync(ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(leases);
@@ -176,20 +178,8 @@ public sealed class KvCluster : IKvCluster
             UnixTimeUs = (ulong)(_client.Options.TimeProvider.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds,
         };
         return _calls.CallAsync("prepare_restore", "prepare restore", group: 0, _client.Options.Timeout,
-            async (node, options) =>
-        {
-            try
-            {
-                return await new Backup.BackupClient(node).PrepareRestoreAsync(request, options).ResponseAsync
-                    .ConfigureAwait(false);
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-            {
-                throw new KvPreconditionFailedException(
-                    "prepare restore: the node runs an earlier release, so nothing was changed. Upgrade all nodes "
-                    + "first, or restore only a prefix.", KvOutcome.NotApplied, e);
-            }
-        }, cancellationToken);
+            (node, options) => new Backup.BackupClient(node).PrepareRestoreAsync(request, options).ResponseAsync,
+            cancellationToken);
     }
 
     /// <summary>
@@ -257,8 +247,8 @@ public sealed class KvCluster : IKvCluster
     /// <param name="cancellationToken">Cancels the call. The prefix may still be spread.</param>
     /// <exception cref="KvInvalidArgumentException">The prefix is too long or does not end with <c>/</c>.</exception>
     /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">The keyspace is not sharded by prefix, the prefix is inside a
-    /// colocation unit, or the cluster version is below 3. Nothing was changed.</exception>
+    /// <exception cref="KvPreconditionFailedException">The keyspace is not sharded by prefix, or the prefix is inside
+    /// a colocation unit. Nothing was changed.</exception>
     public Task SpreadPrefixAsync(KvBytes prefix, string? keyspace = null,
         CancellationToken cancellationToken = default) => _ranges.SpreadAsync(prefix, keyspace, cancellationToken);
 
@@ -269,7 +259,6 @@ public sealed class KvCluster : IKvCluster
 
     /// <summary>Turns automatic balancing on, whether it is paused or has never been enabled.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     public Task EnableBalancingAsync(CancellationToken cancellationToken = default) =>
         _ranges.SetBalancingAsync(BalancingAction.Enable, cancellationToken);
 
@@ -319,8 +308,8 @@ public sealed class KvCluster : IKvCluster
     /// <param name="node">The node's id.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The node does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">No other node can take the replicas, or the cluster version is 1
-    /// (see <see cref="UpgradeAsync"/>). Nothing was changed.</exception>
+    /// <exception cref="KvPreconditionFailedException">No other node can take the replicas. Nothing was changed.
+    /// </exception>
     public Task DrainNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("drain_node", $"drain node {node}",
             (members, options) => members.DrainNodeAsync(new DrainNodeRequest { NodeId = node }, options),
@@ -343,7 +332,6 @@ public sealed class KvCluster : IKvCluster
     /// <param name="node">The node's id.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The node does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 8.</exception>
     public Task EvictLeadersAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("evict_leaders", $"evict the leaders of node {node}",
             (members, options) => members.SetLeaderEvictionAsync(new() { NodeId = node, Evicted = true }, options),
@@ -362,8 +350,7 @@ public sealed class KvCluster : IKvCluster
     /// <param name="node">The node's id.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The node does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">The node still has replicas, or the cluster version is 1 (see
-    /// <see cref="UpgradeAsync"/>). Nothing was changed.</exception>
+    /// <exception cref="KvPreconditionFailedException">The node still has replicas. Nothing was changed.</exception>
     public Task RemoveNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("remove_node", $"remove node {node}",
             (members, options) => members.RemoveNodeAsync(new RemoveNodeRequest { NodeId = node }, options),
@@ -418,7 +405,7 @@ public sealed class KvCluster : IKvCluster
     /// Makes a node take over a group that has permanently lost its quorum, and excludes the lost nodes from the group.
     /// The node's replica becomes authoritative, so choose the surviving replica with the newest log: compare
     /// <see cref="KvReplicaStatus.LastTerm"/>, then <see cref="KvReplicaStatus.LastIndex"/>. Recover the meta group
-    /// first. All surviving nodes must support cluster version 2.
+    /// first.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="group">The group's id.</param>
@@ -446,13 +433,13 @@ public sealed class KvCluster : IKvCluster
 
     /// <summary>
     /// Returns one node's cluster map and the ranges that its replicas have applied, even if both are stale. A recovery
-    /// compares them to find the ranges that lose data. The ranges are null if the node runs an earlier release.
+    /// compares them to find the ranges that lose data.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvUnavailableException">The node does not respond, or has no cluster map.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace>? HeldRanges)> InspectSurvivorAsync(string endpoint,
+    public Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace> HeldRanges)> InspectSurvivorAsync(string endpoint,
         CancellationToken cancellationToken = default) =>
         new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
             .InspectAsync(_direct.Options(cancellationToken));
@@ -464,7 +451,6 @@ public sealed class KvCluster : IKvCluster
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="cancellationToken">Cancels the wait. The verification continues, and a later call waits for the
     /// same verification.</param>
-    /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond.</exception>
     public Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default) =>
         _direct.VerifyAsync(endpoint, cancellationToken);
@@ -475,8 +461,8 @@ public sealed class KvCluster : IKvCluster
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="cancellationToken">Cancels the wait. The rewrite continues.</param>
-    /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature, or cannot rewrite
-    /// a file, for example for lack of disk space.</exception>
+    /// <exception cref="KvPreconditionFailedException">The node cannot rewrite a file, for example for lack of disk
+    /// space.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond.</exception>
     public Task<KvEncryptionStatus> RewriteFilesAsync(string endpoint, CancellationToken cancellationToken = default) =>
         _direct.RewriteFilesAsync(endpoint, cancellationToken);
@@ -487,17 +473,5 @@ public sealed class KvCluster : IKvCluster
     private Task<T> CallAsync<T>(string operation, string what,
         Func<Members.MembersClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>
         _calls.CallAsync($"cluster.{operation}", what, group: 0, _client.Options.Timeout,
-            async (invoker, options) =>
-        {
-            try
-            {
-                return await send(new Members.MembersClient(invoker), options).ResponseAsync.ConfigureAwait(false);
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-            {
-                throw new KvPreconditionFailedException(
-                    $"{what}: the node runs an earlier release, which does not support this call; upgrade all nodes "
-                    + "first", KvOutcome.NotApplied, e);
-            }
-        }, cancellationToken);
+            (invoker, options) => send(new Members.MembersClient(invoker), options).ResponseAsync, cancellationToken);
 }

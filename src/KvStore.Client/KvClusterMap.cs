@@ -20,18 +20,18 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
     /// </summary>
     public IReadOnlyList<KvRecovery> Recoveries { get; init; } = [];
 
-    /// <summary>The replication factor of data groups. It is 0 at cluster version 1.</summary>
+    /// <summary>The replication factor of data groups.</summary>
     public int ReplicasPerGroup { get; init; }
 
     /// <summary>
-    /// The greatest node id ever assigned, even if that node was removed. Releases before 0.6.0 report 0.
+    /// The greatest node id ever assigned, even if that node was removed.
     /// </summary>
     public ulong LastNodeId { get; init; }
 
     /// <summary>The role of the cluster, or null if it has always been a primary.</summary>
     public KvClusterRole? Role { get; init; }
 
-    /// <summary>The keyspaces, ordered by id. A node of release 0.2 lists none.</summary>
+    /// <summary>The keyspaces, ordered by id.</summary>
     public IReadOnlyList<KvKeyspaceInfo> Keyspaces { get; init; } = [];
 
     /// <summary>The last 64 keyspaces that were dropped, oldest first.</summary>

@@ -4,7 +4,7 @@ namespace KvStore.Client;
 public enum KvDeletionCause
 {
     /// <summary>
-    /// The event is a put, or a request deleted the key. Standbys and cluster versions below 9 record no other cause.
+    /// The event is a put, or a request deleted the key. Standbys record no other cause.
     /// </summary>
     None,
     /// <summary>The key's TTL, which <see cref="KvWriteOptions.TimeToLive"/> sets, elapsed.</summary>

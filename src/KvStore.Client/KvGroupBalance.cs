@@ -9,7 +9,7 @@ public sealed record KvGroupBalance(ulong Group, long Bytes, long ShareBytes, do
 {
     /// <summary>
     /// The utilization of the leader's CPUs or of the group's apply thread, whichever is higher, from 0 to 1. It is 0
-    /// for a group without ranges, and for servers before release 0.7.0.
+    /// for a group without ranges.
     /// </summary>
     public double Utilization { get; init; }
 }

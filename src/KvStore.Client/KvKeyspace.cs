@@ -205,7 +205,6 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
     /// <exception cref="KvFutureRevisionException">The range has not reached the revision.</exception>
     /// <exception cref="KvInvalidArgumentException">The interval spans ranges.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     public Task<KvQueryResult> QueryAsync(KvRange range, KvQueryOptions? options = null,
         CancellationToken cancellationToken = default) =>
         new RevisionCalls(_client, Name, _prefix).QueryAsync(range, options ?? new(), cancellationToken);
@@ -219,14 +218,12 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
     /// <exception cref="KvCompactedException">The range has been compacted that far already.</exception>
     /// <exception cref="KvFutureRevisionException">The range has not reached the revision.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     public Task CompactAsync(ulong revision, KvBytes key = default, CancellationToken cancellationToken = default) =>
         new RevisionCalls(_client, Name, _prefix).CompactAsync(revision, key, cancellationToken);
 
     /// <summary>Returns the oldest and the newest revision at which one range can be read.</summary>
     /// <param name="key">Any key of the range. The default selects the first range.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     public Task<KvRevisionBounds> GetRevisionBoundsAsync(KvBytes key = default,
         CancellationToken cancellationToken = default) =>
         new RevisionCalls(_client, Name, _prefix).GetBoundsAsync(key, cancellationToken);
@@ -299,7 +296,6 @@ public sealed class KvKeyspace : IKvKeyspace
     /// a key that it has read in the transaction.</exception>
     /// <exception cref="KvTimeoutException">The transaction timed out waiting for its turn on a contended
     /// key.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     /// <exception cref="KvException">The commit failed as described for <see cref="KvTransaction.CommitAsync"/>. If
     /// <see cref="KvException.OutcomeUnknown"/> is true, the transaction may have been applied.</exception>
     public Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body, KvRunOptions? options = null,
@@ -327,7 +323,6 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvInvalidArgumentException">The intervals contain no possible key.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     public Task<IKvSnapshot> SnapshotAsync(IEnumerable<KvRange>? ranges = null, KvSnapshotOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -353,10 +348,8 @@ public sealed class KvKeyspace : IKvKeyspace
         var key = transaction.Key.IsEmpty ? new byte[1] : transaction.Key.Memory;
         var operation = BeginWrite(OperationKind.Transaction, key, options, cancellationToken);
         operation.Value = transaction.Bytes;
-        operation.UsesTtl = transaction.UsesTtl;
         operation.IsOrdered = transaction.IsOnOneKey;
         operation.MayReturnValue = transaction.MayReturnValue;
-        operation.Feature = transaction.Feature;
         var version = Submit(operation, cancellationToken);
         return _prefix.Strip(new ValueTask<KvTransactionResult>(operation, version));
     }
@@ -383,7 +376,7 @@ public sealed class KvKeyspace : IKvKeyspace
 
     /// <summary>
     /// The size limits that can be checked without fetching a new cluster map. The dispatcher checks the limits that
-    /// depend on a node setting or on the cluster version.
+    /// depend on a node setting.
     /// </summary>
     internal SizeLimits Limits =>
         _client.Dispatcher.Topology.LimitsOf(Name) is { IsEtcd: false } ? SizeLimits.Ordinary : SizeLimits.Highest;
@@ -408,7 +401,6 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.KeyVersion = options.Version;
         operation.TtlMilliseconds = ttl;
         operation.KeepsTtl = options.KeepTimeToLive;
-        operation.UsesTtl = ttl != 0 || options.KeepTimeToLive;
         operation.FailsWithoutSpace = options.FailsWithoutSpace;
         operation.Priority = options.Priority;
         operation.ClusterId = options.ClusterId;

@@ -25,22 +25,20 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
 
     /// <summary>
     /// The median of the recent round trips from this node to each other node, by node id. A node is missing during
-    /// the first seconds after a start, and while it does not respond. Releases before 0.4.0 report none.
+    /// the first seconds after a start, and while it does not respond.
     /// </summary>
     public IReadOnlyDictionary<ulong, TimeSpan> RoundTrips { get; init; } = ReadOnlyDictionary<ulong, TimeSpan>.Empty;
 
-    /// <summary>The node's memory limit and its memory by use. It is null for releases before 0.4.0.</summary>
+    /// <summary>The node's memory limit and its memory by use.</summary>
     public KvMemoryStatus? Memory { get; init; }
 
-    /// <summary>The state of encryption at rest. It is null for releases before 0.6.0.</summary>
+    /// <summary>The state of encryption at rest.</summary>
     public KvEncryptionStatus? Encryption { get; init; }
 
     /// <summary>Whether the node has the setting <c>EtcdPasswordsWithoutTls</c>, and does not require TLS.</summary>
     public bool AcceptsPlaintextEtcdPasswords { get; init; }
 
-    /// <summary>
-    /// The version of the node's .NET runtime, such as <c>10.0.16</c>. It is null for releases before 0.7.0.
-    /// </summary>
+    /// <summary>The version of the node's .NET runtime, such as <c>10.0.16</c>.</summary>
     public string? RuntimeVersion { get; init; }
 
     /// <summary>
@@ -61,7 +59,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
         RuntimeVersion = status.RuntimeVersion.Length > 0 ? status.RuntimeVersion : null,
         Warnings = status.Warnings.Count == 0 ? Array.Empty<string>() : status.Warnings,
-        NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
+        NotReadyCause = Internal.Failure.ToPublic(status.NotReadyCause),
         Memory = status.Memory is { } memory ? KvMemoryStatus.From(memory) : null,
         Encryption = status.Encryption is { } encryption ? KvEncryptionStatus.From(encryption) : null,
         AcceptsPlaintextEtcdPasswords = status is { EtcdPasswordsWithoutTls: true, RequiresTls: false },

@@ -109,7 +109,7 @@ public static class KvOperationsExtensions
     /// <exception cref="KvException">The call failed as described for <see cref="KvLeases.GrantUnattendedAsync"/> or
     /// <see cref="KvKeyspace.PutAsync"/>.</exception>
     /// <remarks>
-    /// From cluster version 3 on, the lease is revoked when the key is overwritten or deleted. New code should use
+    /// The lease is revoked when the key is overwritten or deleted. New code should use
     /// <see cref="KvWriteOptions.TimeToLive"/>, which needs one call and no lease.
     /// </remarks>
     public static async Task<PutResult> PutAsync(this IKvClient client, KvBytes key, KvBytes value, TimeSpan timeToLive,
@@ -132,7 +132,6 @@ public static class KvOperationsExtensions
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>False if the key does not exist.</returns>
     /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     /// <remarks>
     /// Clearing the TTL does not detach the key from a lease, so a leased key still expires with its lease. This
     /// includes a key that was written with <c>PutAsync(key, value, timeToLive)</c>. To keep such a key, put it again

@@ -43,8 +43,6 @@ public sealed record KvScanOptions
     internal static KvScanOptions Default { get; } = new();
 
     internal bool AcceptsStaleness => Consistency is KvConsistency.Bounded or KvConsistency.Stale;
-
-    internal bool HasDefaultIsolation => _isolation is null;
 }
 
 /// <summary>The order of a scan.</summary>

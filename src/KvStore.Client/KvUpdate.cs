@@ -16,7 +16,6 @@ namespace KvStore.Client;
 /// change, nothing is written. Integers are stored as decimal ASCII text. A refused update fails its whole transaction,
 /// and <see cref="KvException.Reason"/> gives the cause.
 /// </para>
-/// <para>Below cluster version 5, the SDK computes the same result in a compare-and-swap loop.</para>
 /// </remarks>
 public sealed class KvUpdate
 {
@@ -89,7 +88,7 @@ public sealed class KvUpdate
 
     /// <summary>
     /// Returns a copy of this update whose result has an empty <see cref="Transactions.KvUpdateResult.Value"/>, so that
-    /// a small patch does not return a large document. It requires cluster version 6.
+    /// a small patch does not return a large document.
     /// </summary>
     public KvUpdate WithoutValue() => new(new(Message) { OmitValue = true });
 

@@ -14,8 +14,7 @@ public sealed class KvWatchOptions
 
     /// <summary>
     /// Whether the watch may start at a revision that the range has not reached. The watch then delivers no earlier
-    /// events, and until then its bookmarks report <see cref="FromRevision"/> minus 1. Nodes of earlier releases ignore
-    /// this option.
+    /// events, and until then its bookmarks report <see cref="FromRevision"/> minus 1.
     /// </summary>
     public bool AllowFutureRevision { get; set; }
 

@@ -25,7 +25,6 @@ public sealed record KvWriteOptions
     /// <remarks>
     /// Put, compare-and-swap and increment accept a TTL; in a transaction, use
     /// <see cref="Transactions.KvOperation.WithTimeToLive"/>. A key cannot have both a TTL and a <see cref="Lease"/>.
-    /// Below cluster version 3 the write fails with <see cref="KvPreconditionFailedException"/>.
     /// </remarks>
     public TimeSpan? TimeToLive { get; init; }
 
@@ -43,7 +42,7 @@ public sealed record KvWriteOptions
 
     /// <summary>
     /// Sets the key's version explicitly, as a restore does. It must be at most <see cref="long.MaxValue"/>. With the
-    /// default of 0, the version increases by one. Only puts accept a version, which requires cluster version 2.
+    /// default of 0, the version increases by one. Only puts accept a version.
     /// </summary>
     public ulong Version { get; init; }
 

@@ -19,18 +19,6 @@ public sealed class AcrossRangesTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Equal((2, ""), await ScanAsync("--consistency", "stale"));
     }
 
-    [Fact]
-    public async Task Below_cluster_version_3_the_error_names_the_upgrade_command()
-    {
-        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
-        foreach (var command in (string[][])[[.. Claim, "--across-ranges"], ["scan", "--snapshot"]])
-        {
-            var run = await CliRun.OfAsync(command, cluster.Addresses[1]);
-            Assert.Equal(1, run.ExitCode);
-            Assert.Contains("kvctl cluster upgrade", run.Error, StringComparison.Ordinal);
-        }
-    }
-
     private async Task<(int, string)> ScanAsync(params string[] options)
     {
         var run = await CliRun.OfAsync(["scan", "--snapshot", "--timeout", "60s", .. options], node.Endpoint);

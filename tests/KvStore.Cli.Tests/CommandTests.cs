@@ -57,9 +57,8 @@ public sealed class CommandTests
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
         var run = await CliRun.OfAsync(["cluster", "upgrade"], cluster.Addresses[1]);
-        Assert.Equal(
-            (1, "kvctl: upgrade: the node runs an earlier release, which does not support this call; upgrade all "
-                + "nodes first\n"), (run.ExitCode, run.Error));
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("a node runs an earlier release", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -72,8 +72,8 @@ public sealed class EtcdContinuityTests
     public async Task An_empty_keyspace_with_long_revisions_continues_above_them()
     {
         await using var sites = await TwoSites.StartAsync();
-        await using var client = await sites.A.ConnectAsync();
-        await client.Cluster.StartAboveAsync(1UL << 60, 0);
+        using var primary = GrpcChannel.ForAddress(sites.A.Endpoint);
+        await new Protocol.V1.Backup.BackupClient(primary).StartAboveAsync(new() { Number = 1UL << 60 });
         await sites.FollowAsync(sites.B);
         await sites.WithBothAsync("switchover", sites.B);
         using var channel = GrpcChannel.ForAddress(sites.B.Endpoint);

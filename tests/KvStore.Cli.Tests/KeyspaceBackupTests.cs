@@ -10,7 +10,6 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Client.History;
 using KvStore.Client.Indexes;
 using KvStore.Testing;
 
@@ -373,9 +372,9 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         var old = await Client.Cluster.MapAsync();
         await Client.Keyspaces.CreateAsync("orders");
 
-        var survey = await KvVersionSurvey.TakeAsync(Client, old);
+        var newest = await Client.Cluster.NewestMapAsync(old);
 
-        Assert.Contains(survey.NewerMap!.Ranges, range => range.Keyspace == "orders");
+        Assert.Contains(newest.Ranges, range => range.Keyspace == "orders");
     }
 
     private static int FormatOf(string manifest) => (int)JsonNode.Parse(manifest)!["manifest"]!["format"]!;

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Backup;
 using KvStore.Client;
-using KvStore.Client.History;
 using KvStore.Server;
 
 namespace KvStore.Cli.Tests;
@@ -143,7 +142,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
             "the empty node asks to be admitted");
         await RunAsync("node replace 3 --no-wait");
         // An outdated map still has the lost disk's replica as a voter, and kvctl may ask any node.
-        var admitted = (await KvVersionSurvey.CurrentMapAsync(_client)).Revision;
+        var admitted = (await _client.Cluster.CurrentMapAsync()).Revision;
         await Patiently.UntilAsync(() => new[] { _nodes[0].Server, _nodes[1].Server, replacement }
             .All(server => server.Node!.Map?.Revision >= admitted), "all nodes have the map");
         await Patiently.UntilAsync(async () => (await _client.Cluster.MapAsync()).Groups[0].Replicas

@@ -118,10 +118,10 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
         await WriteAsync("j", round: 0);
         var (expected, exported) = (await ReadAsync(_client, "j"), new List<string>());
         await using var exportClient = node.Cluster.CreateClient();
-        var map = await exportClient.Cluster.MapAsync();
+        await exportClient.Cluster.MapAsync();
         await node.SplitAsync("j2");
 
-        await new ExportReader(exportClient, TextWriter.Null).ReadAsync(new(["default"], KvRange.Prefix("j")), map,
+        await new ExportReader(exportClient, TextWriter.Null).ReadAsync(new(["default"], KvRange.Prefix("j")),
             (_, entry) =>
             {
                 if (exported.Count == 0) Task.Run(SplitAndMoveAsync).GetAwaiter().GetResult();

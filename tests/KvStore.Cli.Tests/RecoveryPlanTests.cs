@@ -45,9 +45,9 @@ public sealed class RecoveryPlanTests
     {
         var map = Map(new KvGroup(7, 0, 0, Replicas(1)), new KvGroup(8, 0, 0, Replicas(2))) with
         {
-            ClusterVersion = 4, Ranges = [new(4, 1, 8, "cache", default), new(5, 1, 8, "orders", default)],
+            Ranges = [new(4, 1, 8, "cache", default), new(5, 1, 8, "orders", default)],
         };
-        KvNodeStatus[] survivors = [Node(1, Replica(7, 11)) with { NewestClusterVersion = 5 }];
+        KvNodeStatus[] survivors = [Node(1, Replica(7, 11))];
 
         var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2], survivors, "cache"));
 
@@ -55,16 +55,15 @@ public sealed class RecoveryPlanTests
         Assert.Equal(8UL, Assert.Single(RecoveryPlan.Of(map, [2], survivors, "cache", "orders").TakeOvers).Group);
     }
 
-    [Theory, InlineData(4, true), InlineData(3, false)]
-    public void A_lost_group_without_ranges_does_not_prevent_the_recovery_of_the_others(int release, bool restarts)
+    [Fact]
+    public void A_lost_group_without_ranges_does_not_prevent_the_recovery_of_the_others()
     {
-        var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)))
-            with { ClusterVersion = 3 };
+        var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)));
 
-        var plan = RecoveryPlan.Of(map, [2, 3, 5], [Node(1, Replica(7, 11)) with { NewestClusterVersion = release }]);
+        var plan = RecoveryPlan.Of(map, [2, 3, 5], [Node(1, Replica(7, 11))]);
 
-        Assert.Equal(restarts ? [7, 8] : [7UL], plan.TakeOvers.Select(step => step.Group));
-        Assert.Equal(restarts, plan.Obstacle is null);
+        Assert.Equal([7UL, 8UL], plan.TakeOvers.Select(step => step.Group));
+        Assert.Null(plan.Obstacle);
     }
 
     [Fact]

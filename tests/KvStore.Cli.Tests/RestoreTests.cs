@@ -20,7 +20,9 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         await using var before = await old.ConnectAsync();
         // Raise the old cluster's counters far above any value that the new cluster could derive from its safety
         // margins or its clock. The new cluster can then exceed them only by reading them from the backup.
-        await before.Cluster.StartAboveAsync(1UL << 60, 1UL << 40);
+        using var channel = Grpc.Net.Client.GrpcChannel.ForAddress(old.Endpoint);
+        await new Protocol.V1.Backup.BackupClient(channel)
+            .StartAboveAsync(new() { Number = 1UL << 60, LeaseNumber = 1UL << 40 });
         var lease = await before.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await before.PutAsync("leased", "1", new KvWriteOptions { Lease = lease });
         for (var i = 0; i < 3; i++) await before.PutAsync("written/3", $"{i}");

@@ -69,7 +69,7 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
         var map = await _root.Cluster.MapAsync();
         var (exported, warnings) = (new List<string>(), new StringWriter { NewLine = "\n" });
 
-        await new ExportReader(_root, warnings).ReadAsync(new KvSnapshotScope(["default", "etcd"], KvRange.All), map,
+        await new ExportReader(_root, warnings).ReadAsync(new KvSnapshotScope(["default", "etcd"], KvRange.All),
             (keyspace, entry) =>
             {
                 if (exported.Count == 0) Task.Run(OverwriteAsync).GetAwaiter().GetResult();
@@ -92,35 +92,6 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
         }
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Below_cluster_version_3_each_keyspace_is_scanned_in_turn(bool haveAllNodesAnswered)
-    {
-        var warnings = new StringWriter { NewLine = "\n" };
-        var reader = new ExportReader(_root, warnings)
-        {
-            SurveyVersion = (_, _) => Task.FromResult(new KvVersionSurvey(2, haveAllNodesAnswered)),
-        };
-        Assert.Equal(["default first", "etcd later"], await ExportWithMapOfVersion2Async(reader));
-        Assert.Equal(haveAllNodesAnswered, warnings.ToString().Length == 0);
-    }
-
-    [Fact]
-    public async Task A_map_from_before_the_upgrade_does_not_prevent_the_snapshot() =>
-        Assert.Equal(["default first"], await ExportWithMapOfVersion2Async(new ExportReader(_root, TextWriter.Null)));
-
-    [Fact]
-    public async Task An_upgrade_during_the_export_fails_it()
-    {
-        var version = 2;
-        var reader = new ExportReader(_root, TextWriter.Null)
-        {
-            SurveyVersion = (_, _) => Task.FromResult(new KvVersionSurvey(version++, IsComplete: true)),
-        };
-        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => ExportWithMapOfVersion2Async(reader));
-    }
-
     [Fact]
     public async Task A_refused_hold_is_only_a_warning()
     {
@@ -129,8 +100,7 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(Enumerable.Range(0, 256).Select(
             id => _root.Cluster.History.HoldSnapshotAsync(scope, (ulong)id, TimeSpan.FromHours(1))));
         var (exported, warnings) = (new List<string>(), new StringWriter { NewLine = "\n" });
-        await new ExportReader(_root, warnings).ReadAsync(scope, await _root.Cluster.MapAsync(),
-            (_, entry) => exported.Add(entry.KeyText), default);
+        await new ExportReader(_root, warnings).ReadAsync(scope, (_, entry) => exported.Add(entry.KeyText), default);
         Assert.Equal(["k"], exported);
         Assert.Contains("without a retention hold", warnings.ToString(), StringComparison.Ordinal);
     }
@@ -152,19 +122,6 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
         await _root.Roles.RevokeAsync("app", permission);
         await Patiently.UntilAsync(() => warnings.Count >= 2, "two renewals have failed");
         Assert.Contains("could not be renewed", warnings.First(), StringComparison.Ordinal);
-    }
-
-    private async Task<List<string>> ExportWithMapOfVersion2Async(ExportReader reader)
-    {
-        var etcd = _root.Keyspace("etcd");
-        await _root.PutAsync("k", "first");
-        var (map, exported) = (await _root.Cluster.MapAsync() with { ClusterVersion = 2 }, new List<string>());
-        await reader.ReadAsync(new KvSnapshotScope(["default", "etcd"], KvRange.All), map, (keyspace, entry) =>
-        {
-            exported.Add($"{keyspace} {entry.ValueText}");
-            Task.Run(async () => await etcd.PutAsync("k", "later")).GetAwaiter().GetResult();
-        }, default);
-        return exported;
     }
 
     private async Task<bool> IsCompactedAsync(KvRangePlace range, ulong revision) =>

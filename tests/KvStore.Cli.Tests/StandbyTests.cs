@@ -187,7 +187,7 @@ public sealed class StandbyTests : IAsyncLifetime, IDisposable
         await AssertRefusedAsync(() => copy.DeleteAsync("user/1").AsTask());
         await AssertRefusedAsync(() => copy.Keyspaces.DropAsync("orders"));
         await AssertRefusedAsync(() => copy.Cluster.SpreadPrefixAsync("user/"));
-        await AssertRefusedAsync(() => copy.Cluster.PrepareRestoreAsync(1, []));
+        await AssertRefusedAsync(() => copy.Cluster.PrepareRestoreAsync(1, [], new Dictionary<string, ulong>()));
         await Assert.ThrowsAsync<KvPreconditionFailedException>(
             () => copy.Cluster.Standby.WithFence(1).Keyspaces.CreateAsync("stale"));
         await AssertRefusedAsync(() => copy.Locks.AcquireAsync("leader"));

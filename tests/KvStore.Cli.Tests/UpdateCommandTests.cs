@@ -11,7 +11,7 @@ public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNo
         await ExpectAsync(0, "10\n", "update", "max", "n", "10");
         await ExpectAsync(0, "-1\n", "update", "min", "n", "-1");
         Assert.NotEqual("none\n", (await CliRun.OfAsync(["ttl", "n"], node.Endpoint)).Output);
-        await ExpectAsync(0, "e/00000000000000000001\n", "update", "put-next", "s", "e/", "v");
+        await ExpectAsync(0, "e/00000000000000000001\n", "update", "numbered-put", "s", "e/", "v");
         await ExpectAsync(0, "e/00000000000000000002\n", "update", "numbered-put", "s", "e/", "v");
         await ExpectAsync(0, "", "update", "merge", "d", """{"a":0}""", "--no-value");
         await ExpectAsync(0, "{\"a\":1}\n", "update", "merge", "d", """{"a":1}""");
@@ -30,7 +30,7 @@ public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNo
             incr t/n 9 --max 9 --initial-ttl 1h
             min t/low -5
             max t/high 5
-            put-next t/s t/e/ v
+            numbered-put t/s t/e/ v
             numbered-put t/r t/f/ v
             merge t/c {} --no-value
             merge t/d '{"a": 1}'
@@ -41,7 +41,7 @@ public sealed class UpdateCommandTests(SingleNode node) : IClassFixture<SingleNo
             run.Output.Split("update\n  ").Skip(1).Select(line => line.TrimEnd()));
         await ExpectAsync(4, "", "txn", "--when", "int(t/n) < 10", "--then", "incr t/n --max 9");
         await ExpectAsync(2, "", "txn", "--then", "incr t/n x");
-        await ExpectAsync(2, "", "txn", "--then", "put-next t/s t/e/");
+        await ExpectAsync(2, "", "txn", "--then", "numbered-put t/s t/e/");
     }
 
     [Fact]

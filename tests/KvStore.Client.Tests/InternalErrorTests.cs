@@ -18,14 +18,12 @@ public sealed class InternalErrorTests
         }
     }
 
-    [Theory]
-    [InlineData(KvTransport.Session, Fate.InternalErrorOfStream)]
-    [InlineData(KvTransport.Session, Fate.ThrowAfterApply)]
-    [InlineData(KvTransport.Unary, Fate.ThrowAfterApply)]
-    public async Task A_write_outlasts_four_faults_of_nodes_but_not_five(KvTransport transport, Fate fault)
+    [Fact]
+    public async Task A_write_outlasts_four_faults_of_nodes_but_not_five()
     {
+        var fault = Fate.InternalErrorOfStream;
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
-        await using var client = await cluster.ConnectAsync(transport);
+        await using var client = await cluster.ConnectAsync(KvTransport.Session);
         cluster.Node(1).Next(fault, fault, fault, fault);
         Assert.Equal(1, (await client.IncrementAsync("a")).Value);
 

@@ -32,7 +32,7 @@ internal sealed class FakeCluster : IAsyncDisposable
     /// <summary>Whether the cluster maps omit the leaders, as they do during an election.</summary>
     public bool HidesLeaders { get; set; }
 
-    public uint ClusterVersion { get; set; } = 1;
+    public uint ClusterVersion { get; set; } = 9;
 
     /// <summary>Called whenever a node is asked for its map.</summary>
     public Action? OnMap { get; set; }

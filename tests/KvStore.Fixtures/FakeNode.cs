@@ -27,8 +27,6 @@ public enum Fate
     InternalError,
     /// <summary>The stream or call ends with an internal error after the operations took effect.</summary>
     InternalErrorOfStream,
-    /// <summary>The handler throws after the operations took effect, as in release 0.7.0.</summary>
-    ThrowAfterApply,
 }
 
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
@@ -184,7 +182,6 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         if (fate == Fate.BreakAfterApply)
             throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
         if (fate == Fate.InternalErrorOfStream) throw Failed(InternalError());
-        if (fate == Fate.ThrowAfterApply) throw new InvalidOperationException("a bug");
     }
 
     private OperationResult Serve(Operation operation, Route route, WriteId? write, Fate fate)
@@ -199,6 +196,8 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         if (fate == Fate.VersionTooLow)
         {
             var refusal = FakeState.Error(operation.Id, ErrorCode.FailedPrecondition, "run kvctl cluster upgrade");
+            refusal.Error.Reason = ErrorReason.ClusterVersionTooLow;
+            refusal.Error.RequiredClusterVersion = 10;
             refusal.Error.RetryAfterMs = RetryAfterMilliseconds;
             return refusal;
         }

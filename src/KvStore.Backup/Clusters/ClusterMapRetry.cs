@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Clusters;
 
@@ -69,8 +68,7 @@ internal static class ClusterMapRetry
     public static async Task<KvClusterMap> ConfirmAsync(IBackupCluster cluster, KvClusterMap known, TimeSpan waitMax,
         TimeProvider time, CancellationToken cancellationToken)
     {
-        if (ClusterFeature.LinearizableMaps.IsEnabledAt(known.ClusterVersion)
-            && !GroupOutages.IsMetaGroupReported(known))
+        if (!GroupOutages.IsMetaGroupReported(known))
         {
             using var limit = new CancellationTokenSource(waitMax, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
@@ -85,14 +83,14 @@ internal static class ClusterMapRetry
             }
         }
 
-        return (await cluster.SurveyVersionAsync(known, cancellationToken).ConfigureAwait(false)).NewerMap ?? known;
+        return await cluster.NewestMapAsync(known, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Asks every node for the map, because that of any single one may be outdated.</summary>
     public static async Task<KvClusterMap> NewestAsync(IBackupCluster cluster, CancellationToken cancellationToken)
     {
         var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        return (await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false)).NewerMap ?? map;
+        return await cluster.NewestMapAsync(map, cancellationToken).ConfigureAwait(false);
     }
 
     private static HashSet<ulong> DroppedIds(KvClusterMap map) =>

@@ -30,10 +30,10 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         _client.Cluster.MapAsync(cancellationToken);
 
     public Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken) =>
-        KvVersionSurvey.CurrentMapAsync(_client, cancellationToken);
+        _client.Cluster.CurrentMapAsync(cancellationToken);
 
-    public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
-        KvVersionSurvey.TakeAsync(_client, map, cancellationToken);
+    public Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken cancellationToken) =>
+        _client.Cluster.NewestMapAsync(known, cancellationToken);
 
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken) =>
@@ -76,7 +76,7 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
 
     public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken) =>
-        _client.Cluster.PrepareRestoreWithEtcdAsync(revision, leases, etcdRevisions, cancellationToken);
+        _client.Cluster.PrepareRestoreAsync(revision, leases, etcdRevisions, cancellationToken);
 
     public async Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix),
@@ -95,11 +95,6 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public async Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).PutAsync(key, value, options, cancellationToken).ConfigureAwait(false);
-
-    public async Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
-        CancellationToken cancellationToken) => (await _client.Keyspace(keyspace)
-        .CompareAndSwapAsync(key, KvExpectation.Absent, value, new KvWriteOptions { Fence = fence }, cancellationToken)
-        .ConfigureAwait(false)).Swapped;
 
     public async Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         (await _client.Keyspace(keyspace).Transaction().Then(KvOperation.Get(key))
@@ -130,12 +125,6 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
             return lease.IsNone && entry.TimeToLive is { } ttl ? put.WithTimeToLive(ttl) : put;
         }
     }
-
-    public async Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
-        CancellationToken cancellationToken) => (await _client.Keyspace(keyspace).Transaction()
-        .When(KvCompare.Version(key).EqualTo(version), KvCompare.Value(key).EqualTo(value))
-        .Then(KvOperation.SetTimeToLive(key, null)).CommitAsync(null, cancellationToken).ConfigureAwait(false))
-        .Succeeded;
 
     public async Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence,
         CancellationToken cancellationToken) => await _client.Keyspace(keyspace)

@@ -20,7 +20,8 @@ internal interface IBackupCluster
     /// <summary>The map on which to base a change. <see cref="MapAsync"/> may return an outdated one.</summary>
     Task<KvClusterMap> CurrentMapAsync(CancellationToken cancellationToken);
 
-    Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken);
+    /// <inheritdoc cref="KvCluster.NewestMapAsync"/>
+    Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="KvCluster.ReadRangeAsync"/>
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
@@ -48,7 +49,7 @@ internal interface IBackupCluster
     /// <summary>Lists issuers and revocations. It is null if the client has only <see cref="IKvUsers"/>.</summary>
     KvUsers? Accounts => null;
 
-    /// <inheritdoc cref="KvCluster.PrepareRestoreWithEtcdAsync"/>
+    /// <inheritdoc cref="KvCluster.PrepareRestoreAsync"/>
     Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken);
 
@@ -64,16 +65,10 @@ internal interface IBackupCluster
     Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken cancellationToken);
 
-    /// <summary>Puts a key, or returns false if it exists.</summary>
-    Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
-        CancellationToken cancellationToken);
-
     /// <summary>Returns the current revision of the range that contains a key.</summary>
     Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
 
-    /// <summary>
-    /// Puts a key, or returns false if it exists or may have existed after a revision. Needs cluster version 3.
-    /// </summary>
+    /// <summary>Puts a key, or returns false if it exists or may have existed after a revision.</summary>
     Task<bool> TryCreateSinceAsync(string keyspace, KvBytes key, KvBytes value, ulong revision,
         CancellationToken cancellationToken);
 
@@ -82,8 +77,7 @@ internal interface IBackupCluster
         CancellationToken cancellationToken);
 
     /// <summary>
-    /// Puts keys of one keyspace atomically with their versions, or returns false if one of them exists. Needs cluster
-    /// version 9.
+    /// Puts keys of one keyspace atomically with their versions, or returns false if one of them exists.
     /// </summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="entries">The keys.</param>
@@ -93,10 +87,6 @@ internal interface IBackupCluster
     /// <param name="cancellationToken">Cancels the call.</param>
     Task<bool> TryCreateAllAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, KvLeaseId lease,
         KvLoadEntry? progress, KvFence? fence, CancellationToken cancellationToken);
-
-    /// <summary>Adds one to a key's version, or returns false if the key has another value or version.</summary>
-    Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
-        CancellationToken cancellationToken);
 
     /// <summary>Raises a counter to a minimum.</summary>
     Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence, CancellationToken cancellationToken);

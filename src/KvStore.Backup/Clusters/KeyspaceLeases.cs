@@ -1,6 +1,5 @@
 using KvStore.Backup.Files;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Clusters;
 
@@ -9,8 +8,7 @@ internal static class KeyspaceLeases
 {
     /// <summary>The names of the keyspaces that can have leases of their own.</summary>
     public static IEnumerable<string> Keyspaces(KvClusterMap map) =>
-        !ClusterFeature.KeyspaceLeases.IsEnabledAt(map.ClusterVersion) ? []
-        : map.Keyspaces.Where(keyspace => keyspace.IsEtcd).Select(keyspace => keyspace.Name);
+        map.Keyspaces.Where(keyspace => keyspace.IsEtcd).Select(keyspace => keyspace.Name);
 
     /// <summary>
     /// Looks up a lease of an etcd keyspace. Returns null if the keyspace has no such lease, or has been dropped.

@@ -6,7 +6,6 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Continuous;
 
@@ -20,7 +19,7 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
     /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="KvBackupException">
-    /// The key or a keyspace is wrong, the cluster version is too low, or the location belongs to another cluster.
+    /// The key or a keyspace is wrong, or the location belongs to another cluster.
     /// </exception>
     public Task<OpenedLog> OpenAsync(SegmentManifest? abandoned, CancellationToken cancellationToken) =>
         ClusterMapRetry.UseAsync(cluster, time, map => OpenAsync(map, abandoned, cancellationToken), cancellationToken);
@@ -28,8 +27,6 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
     private async Task<OpenedLog> OpenAsync(KvClusterMap map, SegmentManifest? abandoned,
         CancellationToken cancellationToken)
     {
-        map = await cluster.RequireAsync(map, ClusterFeature.HoldingHistory, cancellationToken).ConfigureAwait(false);
-
         // A log of all keyspaces can resume without the meta group, because new keyspaces have inherited its hold.
         if (keyspaces is not null)
         {
@@ -129,8 +126,7 @@ internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage sto
             ReadableVersion = BackupFormat.ReadableClusterVersion,
         };
         var (starts, gapless) = (new List<LogRange>(), ranges.Select(range => range.Keyspace).Distinct().ToList());
-        var ends = stopped is null || !ClusterFeature.ContinuedLogs.IsEnabledAt(map.ClusterVersion) ? null
-            : PositionsOf(stopped);
+        var ends = stopped is null ? null : PositionsOf(stopped);
         foreach (var range in ranges)
         {
             if (ends?.Find(saved => saved.Range == range.Id) is { } end

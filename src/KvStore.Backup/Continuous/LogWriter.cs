@@ -187,7 +187,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         }
         // In the map of a lagging node, a dropped keyspace looks like a live one without a retention hold.
         if (FindUnheld() is not null)
-            _map = (await cluster.SurveyVersionAsync(_map, cancellationToken).ConfigureAwait(false)).NewerMap ?? _map;
+            _map = await cluster.NewestMapAsync(_map, cancellationToken).ConfigureAwait(false);
         FollowMap();
     }
 

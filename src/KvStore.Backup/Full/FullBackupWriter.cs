@@ -7,14 +7,12 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Full;
 
 /// <summary>
-/// Takes a full backup: the keys and leases, then the users and the manifest. From cluster version 3 on, all ranges are
-/// read from one snapshot. Below that version, each range has its own snapshot. A keyspace that is dropped meanwhile
-/// is left out.
+/// Takes a full backup: the keys and leases, then the users and the manifest. All ranges are read from one snapshot. A
+/// keyspace that is dropped meanwhile is left out.
 /// </summary>
 internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
     KvBackupOptions options, TimeProvider time, Notices notices)
@@ -57,10 +55,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         ClusterMapRetry.UseAsync(cluster, time, async current =>
         {
             // A partitioned node may still show the predecessor of a named keyspace, or ranges that have moved.
-            var nodes = options.Keyspaces is null ? null
-                : await cluster.SurveyVersionAsync(current, cancellationToken).ConfigureAwait(false);
-            var selection = await BackupSelection
-                .ReadAsync(cluster, nodes?.NewerMap ?? current, options.Keyspaces, cancellationToken)
+            var map = options.Keyspaces is null ? current
+                : await cluster.NewestMapAsync(current, cancellationToken).ConfigureAwait(false);
+            var selection = await BackupSelection.ReadAsync(cluster, map, options.Keyspaces, cancellationToken)
                 .ConfigureAwait(false);
             return await BackupScope.FindAsync(cluster, selection, options, cancellationToken).ConfigureAwait(false);
         }, cancellationToken);
@@ -82,15 +79,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         if (map.Role?.PredecessorIds is [_, ..] predecessors) backup.RecordPredecessors(predecessors);
         try
         {
-            var isOneSnapshot = ClusterFeature.Snapshots.IsEnabledAt(map.ClusterVersion)
-                || (await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false)).HasSnapshots;
-            await (isOneSnapshot ? WriteSnapshotAsync(backup, scope, cancellationToken)
-                : WriteRangesAsync(backup, ranges, scope, cancellationToken)).ConfigureAwait(false);
-            if (!isOneSnapshot) await ConfirmNoUpgradeAsync(map, cancellationToken).ConfigureAwait(false);
+            await WriteSnapshotAsync(backup, scope, cancellationToken).ConfigureAwait(false);
             BackupFile?[] files =
             [
-                isOneSnapshot ? backup.Manifest.LeasesFile
-                    : await WriteLeasesAsync(backup, scope, cancellationToken).ConfigureAwait(false),
+                backup.Manifest.LeasesFile,
                 scope.HasUsers ? await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false) : null,
             ];
             var newestLeases = await GrantProbeLeasesAsync(scope, cancellationToken).ConfigureAwait(false);
@@ -100,7 +92,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             if (outages.Skipped is { Count: > 0 } skipped)
                 notices.Warn($"the backup lacks the leases of the unavailable groups ({string.Join(", ", skipped)}). "
                     + "If saved keys use such a lease, a restore gives them a new lease of one minute.");
-            if (isOneSnapshot && scope.IsComplete) await RecordAsync().ConfigureAwait(false);
+            if (scope.IsComplete) await RecordAsync().ConfigureAwait(false);
             return stored;
         }
         catch (Exception e) when (e is not KvBackupException { Error: KvBackupError.Corrupt or KvBackupError.NotFound })
@@ -124,22 +116,6 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         {
             notices.Warn($"the backup is complete, but the cluster's metrics may not show it: {e.Message}");
         }
-    }
-
-    /// <summary>
-    /// Fails if the cluster was upgraded to support cross-range transactions during the backup. Ranges that were read
-    /// at different times are consistent only if no transaction spanned them.
-    /// </summary>
-    private async Task ConfirmNoUpgradeAsync(KvClusterMap map, CancellationToken cancellationToken)
-    {
-        var after = await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false);
-        if (after.HasSnapshots)
-            throw new KvBackupException(KvBackupError.Failed,
-                $"the cluster was upgraded to version {after.Version} during the backup, which may therefore contain "
-                + "parts of transactions. Run it again to read all keys from one snapshot.");
-        if (!after.IsComplete)
-            notices.Warn($"not every node has confirmed cluster version {after.Version}. If the cluster has just been "
-                + "upgraded, the backup may contain parts of transactions.");
     }
 
     /// <summary>

@@ -8,8 +8,7 @@ namespace KvStore.Backup.Full;
 
 /// <summary>
 /// Copies the snapshot of one range into data files. An interrupted copy resumes at the same revision after the last
-/// stored file. If the cluster has compacted that revision, a range with its own snapshot is copied again from a new
-/// snapshot. If all ranges share a snapshot, the error is rethrown, because all ranges must be copied again.
+/// stored file.
 /// </summary>
 internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup backup, ProgressMeter meter,
     TimeProvider time)
@@ -19,24 +18,12 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
     /// </summary>
     private const long FileBytesMax = 16 << 20;
 
+    /// <exception cref="KvCompactedException">The cluster no longer has the snapshot.</exception>
     public async Task WriteAsync(KvRangePlace place, CancellationToken cancellationToken)
     {
-        while (backup.Manifest.Ranges.Single(range => range.Range == place.Id) is { Complete: false } range)
-        {
-            try
-            {
-                await CopyAsync(range, place, cancellationToken).ConfigureAwait(false);
-            }
-            catch (KvCompactedException) when (backup.Manifest.Snapshot is null)
-            {
-                await backup.RestartAsync(range with { Revision = 0 }, cancellationToken).ConfigureAwait(false);
-            }
-        }
-    }
+        var range = backup.Manifest.Ranges.Single(each => each.Range == place.Id);
 
-    private async Task CopyAsync(BackupRange range, KvRangePlace place, CancellationToken cancellationToken)
-    {
-        // Files without a resume token were stored by an earlier release, or through a client that provides none.
+        // Files without a resume token were stored through a client that provides none.
         if (range.Resume is null && backup.Manifest.Files.Exists(file => file.Range == range.Range))
             await backup.RestartAsync(range, cancellationToken).ConfigureAwait(false);
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
@@ -46,7 +33,6 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
             .ReadRangeUnorderedAsync(place, range.Revision, Decrypt(range.Resume), cancellationToken)
             .ConfigureAwait(false))
         {
-            if (range.Revision == 0) range = range with { Revision = part.Revision, At = time.GetUtcNow() };
             var length = Write(writer, part.Entries, time.GetUtcNow(), isEtcd);
             (keys, bytes) = (keys + part.Entries.Count, bytes + length);
             await meter.AddAsync(length, cancellationToken).ConfigureAwait(false);

@@ -10,20 +10,17 @@ namespace KvStore.Backup.Restores;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Where clients may write, a transaction creates keys only if they are missing. Below cluster version 9, only an
-/// unconditional put can set a version. Each key is then read before the put, so that an existing key is left alone,
-/// and after it, because a client may have created the key in between. The reads depend on no earlier run, so a
-/// repeated restore finds the same conflicts.
+/// Where clients may write, a transaction creates keys only if they are missing. The conflict check depends on no
+/// earlier run, so a repeated restore finds the same conflicts.
 /// </remarks>
 /// <param name="cluster">The target cluster.</param>
 /// <param name="target">The restored keys. No client writes during the restore of a whole cluster.</param>
-/// <param name="marker">Tells what the cluster version permits.</param>
 /// <param name="restoreLock">Provides the fence of all writes.</param>
 /// <param name="progress">Records the written keys.</param>
 /// <param name="leases">The lease in the target cluster that replaces each lease of the source cluster.</param>
 /// <param name="notices">Receives a warning for each conflict.</param>
-internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, RestoreMarker marker,
-    RestoreLock restoreLock, RestoreProgress progress, IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
+internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, RestoreLock restoreLock,
+    RestoreProgress progress, IReadOnlyDictionary<string, KvLeaseId> leases, Notices notices)
 {
     /// <summary>A larger entry gets a transaction of its own, so that no request exceeds its limit.</summary>
     private const int SharedEntryBytesMax = 256 << 10;
@@ -31,17 +28,15 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
     private long _conflicts;
     private string? _firstConflict;
 
-    private bool IsConditional => !target.IsWholeCluster && marker.HasConditionalVersions;
-
     /// <summary>Writes entries of one file that are sorted by key.</summary>
     public async Task WriteAsync(string file, IReadOnlyList<BackupEntry> batch, CancellationToken cancellationToken)
     {
-        if (IsConditional)
+        if (!target.IsWholeCluster)
         {
             var creations = SplitIntoTransactions(batch).Select(part => CreateAsync(file, part, cancellationToken));
             await Task.WhenAll(creations).ConfigureAwait(false);
         }
-        else if (target.IsWholeCluster && await TryLoadAsync(batch, cancellationToken).ConfigureAwait(false))
+        else if (await TryLoadAsync(batch, cancellationToken).ConfigureAwait(false))
             await progress.RecordAsync(file, batch, cancellationToken).ConfigureAwait(false);
         else await WriteMissingAsync(batch, cancellationToken).ConfigureAwait(false);
     }
@@ -172,7 +167,7 @@ internal sealed class EntryWriter(IBackupCluster cluster, RestoreTarget target, 
             if (current.Version == VersionOf(saved)) first = null;
         }
         if (first is { } created && created.Value == saved.Value) return;
-        Report(saved, current.Value == saved.Value && !IsConditional
+        Report(saved, current.Value == saved.Value && target.IsWholeCluster
             ? $"was created by a client at revision {current.CreateRevision}, and the restore has overwritten it"
             : "keeps the value that a client has written");
     }

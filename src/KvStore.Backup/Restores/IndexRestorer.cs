@@ -1,7 +1,6 @@
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
-using KvStore.Client.History;
 using KvStore.Client.Indexes;
 using KvStore.Shared.Indexes;
 
@@ -61,7 +60,7 @@ internal static class IndexRestorer
     /// <summary>Whether the target has an index of this name that covers the restored keys.</summary>
     private static async Task<bool> IsCoveredAsync(IKvClient client, RestoreTarget target, byte[] saved, string name,
         CancellationToken cancellationToken) =>
-        (await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false)).Keyspaces
+        (await client.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false)).Keyspaces
         .Where(keyspace => keyspace.Name == target.Into).SelectMany(keyspace => keyspace.Indexes)
         .Any(index => index.Name == name && target.As.Span.StartsWith(index.Prefix.Span)
             && (index.Fields[0].Type != KvIndexFieldType.Tenant || KeepsTenants(target, saved, index)));

@@ -2,8 +2,6 @@ using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
-using KvStore.Client.History;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Restores;
 
@@ -21,17 +19,11 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     private readonly List<string> _refusedUniqueIndexes = [];
 
     /// <summary>Returns the keyspaces that a restore creates because the target lacks them.</summary>
-    /// <exception cref="KvBackupException">The target's cluster version does not allow new keyspaces.</exception>
-    public static List<string> FindMissing(RestoreSource source, RestoreTarget target, KvClusterMap map)
-    {
-        List<string> missing =
-        [
-            .. Selected(source.Keyspaces, target).Select(keyspace => keyspace.Definition.Name)
-                .Except(map.Ranges.Select(range => range.Keyspace)),
-        ];
-        if (missing.Count > 0) map.Require(ClusterFeature.Keyspaces);
-        return missing;
-    }
+    public static List<string> FindMissing(RestoreSource source, RestoreTarget target, KvClusterMap map) =>
+    [
+        .. Selected(source.Keyspaces, target).Select(keyspace => keyspace.Definition.Name)
+            .Except(map.Ranges.Select(range => range.Keyspace)),
+    ];
 
     /// <summary>
     /// Creates the missing keyspaces. Their quotas are not set yet, because the restored keys may exceed them.
@@ -39,8 +31,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     /// <returns>The cluster map from before these changes.</returns>
     public async Task<KvClusterMap> PrepareAsync(List<RestoredKeyspace> keyspaces, CancellationToken cancellationToken)
     {
-        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
-        if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion)) return map;
+        var map = await client.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in Selected(keyspaces, target))
         {
             var (name, options) = (keyspace.Definition.Name, keyspace.Definition.ToOptions());
@@ -101,7 +92,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var restored = new List<(string, KvBytes)>();
         if (target.Prefix.Length > 0 || target.As.Length > 0 || client.Cluster is not KvCluster cluster)
             return restored;
-        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var name in Selected(source.Keyspaces, target).Where(each => each.Definition.Etcd)
             .Select(each => each.Definition.Name).Intersect(KeyspaceLeases.Keyspaces(map)))
         {
@@ -117,16 +108,10 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var keyspaces = Selected(saved, target).Select(each => each.Definition)
             .Where(each => each.QuotaBytes > 0 || each.Placement is not null).ToList();
         if (keyspaces.Count == 0) return;
-        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in keyspaces.Where(each => each.QuotaBytes > 0))
-        {
-            if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion))
-                notices.Warn($"the quota of '{keyspace.Name}' is not restored: "
-                    + ClusterFeature.Keyspaces.UpgradeMessage(map.ClusterVersion));
-            else
-                await client.Keyspaces.SetQuotaAsync(keyspace.Name, keyspace.QuotaBytes, cancellationToken)
-                    .ConfigureAwait(false);
-        }
+            await client.Keyspaces.SetQuotaAsync(keyspace.Name, keyspace.QuotaBytes, cancellationToken)
+                .ConfigureAwait(false);
         foreach (var keyspace in keyspaces)
             if (keyspace.Placement?.ToPlacement() is { } placement)
                 await PlaceAsync(keyspace.Name, placement, map, cancellationToken).ConfigureAwait(false);

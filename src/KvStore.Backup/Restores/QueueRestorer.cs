@@ -17,7 +17,7 @@ namespace KvStore.Backup.Restores;
 /// keeps the higher of its two values.
 /// </remarks>
 /// <param name="cluster">The target cluster.</param>
-/// <param name="marker">Tells whether the restore is resumed, and what the cluster version permits.</param>
+/// <param name="marker">Tells whether the restore is resumed.</param>
 /// <param name="restoreLock">Provides the fence of the writes that create or raise keys.</param>
 /// <param name="progress">Records the written keys.</param>
 /// <param name="notices">Receives a warning for each job that gets another id.</param>
@@ -25,9 +25,6 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
     RestoreProgress progress, Notices notices)
 {
     private const string IdSuffix = "-restored";
-
-    /// <summary>Bounds the writes for one job below cluster version 9, where each attempt takes a write.</summary>
-    private const ulong RaisedVersionMax = 1000;
 
     /// <summary>Writes the entries that belong to queues, and returns all others in their order.</summary>
     public async Task<List<BackupEntry>> WriteAsync(string file, List<BackupEntry> batch,
@@ -91,31 +88,11 @@ internal sealed partial class QueueRestorer(IBackupCluster cluster, RestoreMarke
     /// <returns>False if a client has created the key.</returns>
     private async Task<bool> TryCreateAsync(string file, BackupEntry entry, CancellationToken cancellationToken)
     {
-        var version = 1UL;
-        var creation = marker.HasConditionalVersions
-            ? progress.TryCreateAsync(file, [entry], lease: default, cancellationToken)
-            : cluster.TryCreateAsync(entry.Keyspace, entry.Key, entry.Value, restoreLock.Fence, cancellationToken);
-        if (!await creation.ConfigureAwait(false))
-        {
-            var current = marker.IsResumed
-                ? await cluster.FindAsync(entry.Keyspace, entry.Key, 0, cancellationToken).ConfigureAwait(false) : null;
-            if (current is not { } found || found.Value != entry.Value) return false;
-            version = found.Version; // The interrupted run may have made some of the steps.
-        }
+        if (await progress.TryCreateAsync(file, [entry], lease: default, cancellationToken).ConfigureAwait(false))
+            return true;
+        if (!marker.IsResumed) return false;
 
-        if (!marker.HasConditionalVersions)
-            await RaiseVersionAsync(entry, version, cancellationToken).ConfigureAwait(false);
-        return true;
-    }
-
-    /// <summary>
-    /// Restores the version, which counts a job's attempts, in conditional steps. They stop once a worker has started
-    /// or completed the job.
-    /// </summary>
-    private async Task RaiseVersionAsync(BackupEntry job, ulong version, CancellationToken cancellationToken)
-    {
-        while (version < Math.Min(job.Version, RaisedVersionMax) && await cluster
-            .TryRaiseVersionAsync(job.Keyspace, job.Key, job.Value, version, cancellationToken).ConfigureAwait(false))
-            version++;
+        var current = await cluster.FindAsync(entry.Keyspace, entry.Key, 0, cancellationToken).ConfigureAwait(false);
+        return current is { } found && found.Value == entry.Value;
     }
 }

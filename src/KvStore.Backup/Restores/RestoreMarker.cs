@@ -3,7 +3,6 @@ using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Restores;
 
@@ -33,9 +32,6 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 
     /// <summary>Whether an earlier run has begun this restore.</summary>
     public bool IsResumed { get; private set; }
-
-    /// <summary>Whether the cluster version permits a conditional put that sets a key's version.</summary>
-    public bool HasConditionalVersions { get; private set; }
 
     /// <summary>The number of restored keys once all of them are written, otherwise null.</summary>
     public long? WrittenKeys { get; private set; }
@@ -70,7 +66,6 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     {
         var map = await cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
         RequireSuitable(source, map);
-        HasConditionalVersions = ClusterFeature.ConditionalVersions.IsEnabledAt(map.ClusterVersion);
         var identity = $"{source.Full.ClusterId} {source.Folder.Name} {target.Keyspace} "
             + $"{Convert.ToHexStringLower(target.Prefix.Span)} "
             + $"{(source.At is { } at ? RecoveryPoints.Format(at) : "newest")} ";
@@ -156,13 +151,10 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     {
         while (true)
         {
-            ulong? checkedAt = ClusterFeature.CrossRange.IsEnabledAt(map.ClusterVersion)
-                ? await cluster.RevisionAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false) : null;
+            var checkedAt = await cluster.RevisionAsync(Keyspace, Key, cancellationToken).ConfigureAwait(false);
             if (await ReadOrRequireEmptyAsync(map, cancellationToken).ConfigureAwait(false) is { } other) return other;
 
-            var creation = checkedAt is { } revision
-                ? cluster.TryCreateSinceAsync(Keyspace, Key, _stored, revision, cancellationToken)
-                : cluster.TryCreateAsync(Keyspace, Key, _stored, fence: null, cancellationToken);
+            var creation = cluster.TryCreateSinceAsync(Keyspace, Key, _stored, checkedAt, cancellationToken);
             if (await creation.ConfigureAwait(false)) return null;
         }
     }
@@ -233,7 +225,6 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 
     private void RequireSuitable(RestoreSource source, KvClusterMap map)
     {
-        map.Require(ClusterFeature.Restoring);
         if (target.IsWholeCluster && map.ClusterId == source.Full.ClusterId)
             throw new KvBackupException(KvBackupError.Failed,
                 "the backup comes from this cluster or from one with the same id, whose nodes could join this one. "

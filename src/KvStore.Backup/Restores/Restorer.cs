@@ -69,7 +69,7 @@ internal sealed class Restorer
         _lock = new RestoreLock(cluster, target, notices);
         _progress = new RestoreProgress(cluster, target, _marker, _lock);
         _batcher = new EntryBatcher(WriteBatchAsync, time);
-        _writer = new EntryWriter(cluster, target, _marker, _lock, _progress, _granted, notices);
+        _writer = new EntryWriter(cluster, target, _lock, _progress, _granted, notices);
         _queues = new QueueRestorer(cluster, _marker, _lock, _progress, notices);
         _role = target.IsWholeCluster ? new RestoreRole(cluster, _marker, _lock, time, notices) : null;
     }

@@ -57,7 +57,7 @@ internal sealed class ConnectedChanges(IKvClient standby, TimeProvider time, Not
 
     public Task PrepareRestoreAsync(ulong fence, ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken) =>
-        With(fence).Cluster.PrepareRestoreWithEtcdAsync(revision, leases, etcdRevisions, cancellationToken);
+        With(fence).Cluster.PrepareRestoreAsync(revision, leases, etcdRevisions, cancellationToken);
 
     private IKvClient With(ulong fence) => standby.Cluster.Standby.WithFence(fence);
 }

@@ -20,7 +20,7 @@ internal interface IFencedChanges
     /// <inheritdoc cref="Client.Standby.IKvStandby.ReplaceUsersAsync"/>
     Task ReplaceUsersAsync(ulong fence, byte[] exported, CancellationToken cancellationToken);
 
-    /// <inheritdoc cref="KvCluster.PrepareRestoreWithEtcdAsync"/>
+    /// <inheritdoc cref="KvCluster.PrepareRestoreAsync"/>
     Task PrepareRestoreAsync(ulong fence, ulong revision, IEnumerable<KvLeaseId> leases,
         IReadOnlyDictionary<string, ulong> etcdRevisions, CancellationToken cancellationToken);
 }

@@ -56,8 +56,7 @@ internal sealed class Promotion(Site site, FollowedBackup? backup, TimeProvider 
     public async Task<DateTimeOffset> RunAsync(KvPromotionOptions options, CancellationToken cancellationToken)
     {
         if (options.IsTrial)
-            await site.Cluster.RequireAsync(await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false),
-                ClusterFeature.TrialPromotions, cancellationToken).ConfigureAwait(false);
+            await site.Cluster.RequireAsync(ClusterFeature.TrialPromotions, cancellationToken).ConfigureAwait(false);
         if (backup is not null) await CheckLocationAsync(backup, options, cancellationToken).ConfigureAwait(false);
         var (started, claim) = (time.GetTimestamp(), default(RoleClaim));
         while (claim is null)

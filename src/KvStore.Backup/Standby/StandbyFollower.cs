@@ -1,10 +1,8 @@
 using KvStore.Backup.Catalog;
-using KvStore.Backup.Clusters;
 using KvStore.Backup.Following;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Standby;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Standby;
 
@@ -102,12 +100,6 @@ internal sealed class StandbyFollower(Site site, FollowedBackup backup, KvStandb
     /// <returns>False if the follower must not write, because of a promotion or a concurrent claim.</returns>
     private async Task<bool> ClaimAsync(CancellationToken cancellationToken)
     {
-        if (!_hasStarted)
-        {
-            var map = await site.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-            await site.Cluster.RequireAsync(map, ClusterFeature.Standby, cancellationToken).ConfigureAwait(false);
-        }
-
         var role = await site.Calls.GetRoleAsync(cancellationToken).ConfigureAwait(false);
         if (_owned?.Claim.TryRefresh(role) == true) return true;
         var stored = StandbyPosition.Of(role);

@@ -5,7 +5,6 @@ using KvStore.Backup.Following;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.History;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Standby;
 
@@ -52,12 +51,10 @@ internal sealed class StandbyVerifier(Site standby, FollowedBackup backup, TimeP
             var (end, actual) =
                 await AwaitFollowerAsync(start, expected, timeout, cancellationToken).ConfigureAwait(false);
             var later = await ReadWritesAsync(start, end, cancellationToken).ConfigureAwait(false);
-            var keepsIds = ClusterFeature.EtcdContinuity.IsEnabledAt(
-                (await standby.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterVersion);
             foreach (var keyspace in scope.Keyspaces)
                 await CompareAsync(keyspace, Scan(primary.Cluster, expected.Ranges), Scan(standby.Cluster, actual),
                     later.Values.Where(write => write.Keyspace == keyspace).ToDictionary(write => write.Key),
-                    keepsIds && start.Keyspaces.IsEtcd(keyspace) ? FindEtcdDifference : FindDifference,
+                    start.Keyspaces.IsEtcd(keyspace) ? FindEtcdDifference : FindDifference,
                     cancellationToken).ConfigureAwait(false);
             return new(DateTimeOffset.FromUnixTimeSeconds(end.Applied), _keys, _differences, _examples);
         }

@@ -4,7 +4,6 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Client.Leases;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Standby;
 
@@ -82,7 +81,6 @@ internal sealed class StandbyWriter(RoleClaim claim, TimeProvider time)
         // The primary is closed to writes meanwhile, so the map is read only if it is needed.
         if (!claim.Position!.Keyspaces.Live.Exists(keyspace => keyspace.Etcd)) return;
         var map = await claim.Site.Cluster.CurrentMapAsync(cancellationToken).ConfigureAwait(false);
-        if (!ClusterFeature.EtcdContinuity.IsEnabledAt(map.ClusterVersion)) return;
         foreach (var name in KeyspaceLeases.Keyspaces(map).Where(claim.Position!.Keyspaces.IsEtcd))
         {
             var missing = primary.LeasesOf(name).ListAsync(cancellationToken)

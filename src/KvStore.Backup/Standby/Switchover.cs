@@ -1,9 +1,7 @@
-using KvStore.Backup.Clusters;
 using KvStore.Backup.Following;
 using KvStore.Backup.Progress;
 using KvStore.Client;
 using KvStore.Client.Standby;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Standby;
 
@@ -142,7 +140,6 @@ internal sealed class Switchover(Site standby, TimeProvider time, Notices notice
             if (map.ClusterId != role.SourceClusterId)
                 throw Failed($"the cluster is not a standby of the given primary ({map.ClusterId}). Check the "
                     + "endpoints of both clusters.");
-            await primary.Cluster.RequireAsync(map, ClusterFeature.Standby, cancellationToken).ConfigureAwait(false);
         }
         return (role, (await standby.Cluster.MapAsync(cancellationToken).ConfigureAwait(false)).ClusterId);
     }

@@ -21,7 +21,7 @@ internal static class CompactCommand
         var command =
             CommandBuilder.New("compact",
                 "Discards the history of one range before a revision, and prints the oldest and the newest revision "
-                + "that can be read. Current values are not affected. Requires cluster version 3.",
+                + "that can be read. Current values are not affected.",
                 "kvctl compact --range-of user/1");
         command.Add(revision);
         command.Add(key);

@@ -75,7 +75,6 @@ internal static class ExportCommand
         await using var client = await (context with { Prefix = "" }).ConnectAsync(cancellationToken);
         var all = selection.Keyspaces == Keyspaces.All
             ? await ConfirmedKeyspaces.ReadAsync(client, cancellationToken) : null;
-        var map = all?.Map ?? await client.Cluster.MapAsync(cancellationToken);
         var scope = new KvSnapshotScope(all?.LiveNames ?? [context.Keyspace],
             KvRange.Prefix((byte[])[.. hidden, .. selection.Prefix.Span]));
 
@@ -90,7 +89,7 @@ internal static class ExportCommand
 
         var output = new BufferedStream(destination, 1 << 16);
         using var lines = new EntryLineWriter(output, context.Keys, Ambient.Time);
-        await new ExportReader(client, context.Console.Error).ReadAsync(scope, map,
+        await new ExportReader(client, context.Console.Error).ReadAsync(scope,
             (name, entry) => lines.Write(Shown(name), entry with { Key = entry.Key.Memory[hidden.Length..] }),
             cancellationToken);
         foreach (var (name, index) in indexes) lines.Write(Shown(name), index);

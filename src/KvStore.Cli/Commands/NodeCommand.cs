@@ -3,7 +3,6 @@ using System.Text.Json;
 using KvStore.Cli.Membership;
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Client.History;
 
 namespace KvStore.Cli.Commands;
 
@@ -70,9 +69,10 @@ internal static class NodeCommand
     internal static async Task<CommandOutput> DescribeNewestAsync(KvClient client, KvClusterMap cached,
         OutputFormat format, CancellationToken cancellationToken)
     {
-        var survey = KvVersionSurvey.TakeAsync(client, cached, cancellationToken);
+        var survey = client.Cluster.NewestMapAsync(cached, cancellationToken);
         var output = await DescribeAsync(cached);
-        return (await survey).NewerMap is { } newer ? await DescribeAsync(newer) : output;
+        var newest = await survey;
+        return newest.Revision > cached.Revision ? await DescribeAsync(newest) : output;
 
         async Task<CommandOutput> DescribeAsync(KvClusterMap map)
         {

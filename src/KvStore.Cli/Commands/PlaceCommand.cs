@@ -1,7 +1,6 @@
 using System.CommandLine;
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Client.History;
 
 namespace KvStore.Cli.Commands;
 
@@ -83,7 +82,7 @@ internal static class PlaceCommand
     private static async Task RequireDurabilityNamedAsync(KvClient client, string name, KvPlacement wanted,
         bool hasGoal, CancellationToken cancellationToken)
     {
-        var map = await KvVersionSurvey.CurrentMapAsync(client, cancellationToken);
+        var map = await client.Cluster.CurrentMapAsync(cancellationToken);
         if (map.Keyspaces.FirstOrDefault(keyspace => keyspace.Name == name)?.Placement is not { } current) return;
 
         var omitted = !hasGoal && current.Survive != KvSurvivalGoal.None

@@ -13,7 +13,7 @@ internal sealed class PrefixUpdateOptions
     private readonly Option<bool> _prefix = new("--prefix")
     {
         Description = "Update every record whose key starts with KEY, and print the counts. Exits with code 4 if some "
-            + "records could not be changed. Requires cluster version 6",
+            + "records could not be changed",
         Arity = ArgumentArity.Zero,
     };
     private readonly BytesOption<string?> _progressKey = new("--progress-key")

@@ -70,7 +70,6 @@ internal static class UpdateCommand
         var command = CommandBuilder.New("numbered-put",
             "Increments the counter KEY, stores a value under its new number, and prints the new key. The TTL and "
             + "lease options apply to the new key.", "kvctl update numbered-put log/last log/entry/ started");
-        command.Aliases.Add("put-next");
         return Runs(builder, command, [prefix, value], prefixOptions: null, async (parsed, context, token) =>
             new RequestedUpdate(KvUpdate.NumberedPut(context.Keys.Read(parsed.GetValue(prefix)!),
                 await ReadAsync(parsed.GetValue(value)!, context, token)), command.Name));
@@ -81,7 +80,7 @@ internal static class UpdateCommand
         var patch = InputArgument("PATCH");
         var noValue = new Option<bool>("--no-value")
         {
-            Description = "Do not return the new document; requires cluster version 6",
+            Description = "Do not return the new document",
         };
         command.Add(noValue);
         return Runs(builder, command, [patch], new PrefixUpdateOptions(), async (parsed, context, token) =>

@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Client.History;
 
 namespace KvStore.Cli.Exchange;
 
@@ -21,7 +20,7 @@ internal sealed class ConfirmedKeyspaces
 
     /// <exception cref="KvUnavailableException">The meta group has no quorum.</exception>
     public static async Task<ConfirmedKeyspaces> ReadAsync(IKvClient client, CancellationToken cancellationToken) =>
-        new(await KvVersionSurvey.CurrentMapAsync(client, cancellationToken));
+        new(await client.Cluster.CurrentMapAsync(cancellationToken));
 
     public KvKeyspaceInfo? Find(string name) => Map.Keyspaces.FirstOrDefault(keyspace => keyspace.Name == name);
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Exchange;
 
@@ -64,8 +63,7 @@ internal sealed class DryRun(CommandContext context, ImportReporter reporter, Li
                 + $"{context.Console.Program} keyspace create before the import");
         if (hasOrdinarySize) return null;
 
-        var takesLargeRecords = map is null || keyspace is null ? name == EtcdKeyspace
-            : keyspace.IsEtcd && ClusterFeature.LargeEtcdRecords.IsEnabledAt(map.ClusterVersion);
+        var takesLargeRecords = keyspace?.IsEtcd ?? name == EtcdKeyspace;
         if (keyBytes > KeyBytesMax && !takesLargeRecords) return TooLong("key", keyBytes, KeyBytesMax);
         var setting = map is null ? null : await (_valueBytesMax ??= ReadValueBytesMaxAsync(cancellationToken));
         var limit = Math.Min(setting ?? int.MaxValue, takesLargeRecords ? EtcdBytesMax : OrdinaryValueBytesMax);

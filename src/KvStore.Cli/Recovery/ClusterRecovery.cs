@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using KvStore.Client;
 using KvStore.Shared.Text;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Recovery;
 
@@ -61,9 +60,6 @@ internal static class ClusterRecovery
             .Where(range => plan.TakeOvers.Any(step => step.Group == range.Group && step.Replica is null));
         foreach (var name in options.Abandoned.Except(emptied.Select(range => range.Keyspace)))
             error.WriteLine($"kvctl: no lost group has keys of '{name}', so --abandon does not affect it");
-        if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
-            error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
-                + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
         if (!options.Yes && !await context.Console.ConfirmsAsync("Continue without the lost nodes?", cancellationToken))
         {
             error.WriteLine("kvctl: nothing has changed; pass --yes to recover without confirmation");
@@ -81,8 +77,8 @@ internal static class ClusterRecovery
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
         if (plan.Obstacle is { } obstacle)
-            throw new CommandException(ExitCode.Error, !ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion)
-                ? obstacle : $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
+            throw new CommandException(ExitCode.Error,
+                $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
         await reconciliation.RunAsync(client, error, cancellationToken);
         foreach (var step in plan.TakeOvers)
             error.WriteLine(string.Create(CultureInfo.InvariantCulture,

@@ -1,7 +1,6 @@
 using System.Globalization;
 using KvStore.Cli.Output;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Recovery;
 
@@ -124,20 +123,17 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             .Where(replica => !replica.IsLost && !lost.Contains(replica.Node)).ToList();
         if (group.Replicas.Intersect(members).FirstOrDefault(each => each.Kind == KvReplicaKind.Voter) is { } voter)
             return Stuck($"has no quorum without node {voter.Node}, whose replica is damaged or gone", GiveUpNode);
-        if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
-            return Stuck("has no replica left", "it cannot start again below cluster version 3");
         // An interrupted recovery or replica move may have left replicas behind. Only the newest of them can take over
         // the group.
         var newest = members.MaxBy(replica => replica.Id);
         var candidates = newest is not null ? [newest.Node]
             : map.Nodes.Where(node => node.State == KvNodeState.Active && !lost.Contains(node.Id))
                 .Select(node => node.Id).ToList();
-        var needed = hasRanges ? ClusterFeature.AbandoningKeyspaces : ClusterFeature.RestartingGroups;
-        var host = survivors.Where(status => candidates.Contains(status.NodeId) && status.Replicas.Count > 0
-            && needed.IsEnabledAt(status.NewestClusterVersion)).MinBy(status => status.Replicas.Count);
+        var host = survivors.Where(status => candidates.Contains(status.NodeId) && status.Replicas.Count > 0)
+            .MinBy(status => status.Replicas.Count);
         return host is null
-            ? Stuck("has no replica left", "it starts again if you repeat this command when the survivors run release "
-                + $"{(hasRanges ? "0.5.0" : "0.4.0")} or later and are not draining")
+            ? Stuck("has no replica left",
+                "it starts again if you repeat this command when the survivors are not draining")
             : new Step(group.Id, host.NodeId, !hasRanges
                 ? $"has no ranges and starts again on node {host.NodeId}; its leases and their keys are lost"
                 : newest is { IsReadReplica: true } && group.Replicas.Contains(newest)

@@ -1,6 +1,5 @@
 using KvStore.Cli.Membership;
 using KvStore.Client;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Recovery;
 
@@ -39,7 +38,7 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
                 continue;
             var (own, ranges) = await client.Cluster.InspectSurvivorAsync(node.ClientAddress, cancellationToken);
             if (own.Revision > map.Revision) map = own;
-            if (ranges is not null) held[node.Id] = ranges;
+            held[node.Id] = ranges;
         }
         return (new Survivors(map, [.. states.Select(state => state.Status).OfType<KvNodeStatus>()], held), states);
     }
@@ -47,10 +46,6 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
     private static void Validate(NodeState state, IReadOnlyCollection<ulong> lost)
     {
         var (node, status) = state;
-        if (status is not null && !ClusterFeature.Recovery.IsEnabledAt(status.NewestClusterVersion))
-            throw new CommandException(ExitCode.Error,
-                $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
-                + "has changed");
         // Reject a node that was declared lost but still responds, unless it has no replicas. A node without replicas
         // may have been wiped and be waiting for its replacement.
         if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })

@@ -92,7 +92,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "get" => Get(arguments),
             "put" => Put(arguments),
             "del" => Delete(arguments),
-            "incr" or "min" or "max" or "numbered-put" or "put-next" or "patch" or "merge" => Update(arguments),
+            "incr" or "min" or "max" or "numbered-put" or "patch" or "merge" => Update(arguments),
             _ => throw Bad(line,
                 "an operation must start with get, put, del, incr, min, max, numbered-put, patch or merge"),
         };
@@ -118,7 +118,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
             case "min" or "max":
                 var number = Optional(arguments.TakeLast(1)) ?? throw Bad(arguments.Line, "the number is missing");
                 return arguments.Verb == "min" ? KvUpdate.KeepMinimum(number) : KvUpdate.KeepMaximum(number);
-            case "numbered-put" or "put-next":
+            case "numbered-put":
                 var (prefix, value) = arguments.TakePrefixAndValue();
                 return KvUpdate.NumberedPut(prefix, value);
             default:

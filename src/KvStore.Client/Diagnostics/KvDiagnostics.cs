@@ -11,7 +11,7 @@ namespace KvStore.Client.Diagnostics;
 
 /// <summary>
 /// Reports for troubleshooting. Each call asks all nodes at once and needs no quorum. A node that does not respond
-/// within the client's timeout, or that runs an earlier release, is listed as missing. Thread-safe.
+/// within the client's timeout is listed as missing. Thread-safe.
 /// </summary>
 public sealed class KvDiagnostics
 {
@@ -85,7 +85,7 @@ public sealed class KvDiagnostics
 
     /// <summary>
     /// Returns the status, cluster map, settings, metrics and recent log of each node. The settings and the log need
-    /// the admin permission on the cluster. A node of an earlier release returns only the parts that it supports.
+    /// the admin permission on the cluster.
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvPermissionDeniedException">The caller has no admin permission.</exception>

@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace KvStore.Client.History;
 
 /// <summary>
-/// The timestamped change log of each range, which is retained until a continuous backup has stored it. It requires
-/// cluster version 2. Thread-safe, and each call can be retried.
+/// The timestamped change log of each range, which is retained until a continuous backup has stored it.
+/// Thread-safe, and each call can be retried.
 /// </summary>
 /// <remarks>
 /// The calls follow a range that moves. After a split or a merge, the calls for retention holds and changes fail with
@@ -55,7 +55,6 @@ public interface IKvHistory
     /// Takes one snapshot of several ranges and keyspaces. It includes every write that was acknowledged before the
     /// call, and every transaction entirely or not at all.
     /// </summary>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
         CancellationToken cancellationToken = default) => throw NoSnapshots();
 
@@ -64,7 +63,6 @@ public interface IKvHistory
     /// of an existing hold renews it, and a time of zero releases it. <see cref="KvSnapshotHold"/> manages the renewal
     /// and the release.
     /// </summary>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
         CancellationToken cancellationToken = default) => throw NoSnapshots();
 
@@ -77,7 +75,6 @@ public interface IKvHistory
     /// Records that a full backup of all keyspaces has just completed, so that the nodes' metrics and the web console
     /// can show its age. The default implementation records nothing.
     /// </summary>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     Task RecordBackupAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     private NotSupportedException NoSnapshots() => new($"{GetType().Name} does not implement snapshots.");

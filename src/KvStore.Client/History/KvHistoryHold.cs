@@ -26,8 +26,7 @@ public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
     public bool FollowsKeyspaces { get; init; }
 
     /// <summary>
-    /// The id of an earlier log whose hold this log takes over if it is intact, or zero. It is ignored below cluster
-    /// version 7.
+    /// The id of an earlier log whose hold this log takes over if it is intact, or zero.
     /// </summary>
     public ulong PreviousLog { get; init; }
 

@@ -5,14 +5,14 @@ namespace KvStore.Client.Indexes;
 
 /// <summary>
 /// Creates, queries, verifies and drops the secondary indexes of one keyspace. An index belongs to a key prefix whose
-/// values are JSON, and the cluster maintains it on every write. Indexes require cluster version 6.
+/// values are JSON, and the cluster maintains it on every write.
 /// </summary>
 /// <remarks>
 /// Every call needs permission to read the whole prefix, and changes of an index also need permission to write it. A
 /// write that would break an index throws <see cref="KvPreconditionFailedException"/> with the reason
 /// <see cref="KvErrorReason.UniqueViolation"/> or <see cref="KvErrorReason.NotIndexable"/>.
 /// <para>
-/// From cluster version 9 on, a query or a count of one tenant of a per-tenant index needs only permission to read that
+/// A query or a count of one tenant of a per-tenant index needs only permission to read that
 /// tenant's records. The prefix of these records also names the tenant's view, an index without the tenant field that
 /// can be listed, described, queried and counted. A client with the prefix <c>t/acme/</c> finds it on <c>users/</c>.
 /// </para>
@@ -37,7 +37,7 @@ public interface IKvIndexes
     Task<KvIndexStatus> BeginCreateAsync(KvIndexDefinition index, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Like <see cref="BeginCreateAsync"/>, for a definition from a backup. From cluster version 7 on, a unique index
+    /// Like <see cref="BeginCreateAsync"/>, for a definition from a backup. A unique index
     /// refuses new values during its build, and with <see cref="KvIndexDefinition.IsEnforced"/> also after a failure.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

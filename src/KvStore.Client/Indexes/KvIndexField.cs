@@ -13,13 +13,12 @@ public sealed record KvIndexField(string Pointer, KvIndexFieldType Type = KvInde
 
     /// <summary>
     /// Whether texts are equal if they differ only in case or in the composition of their characters, by the rules of
-    /// Unicode 17. It includes the effect of <see cref="IsLowercase"/>, and requires cluster version 7.
+    /// Unicode 17. It includes the effect of <see cref="IsLowercase"/>.
     /// </summary>
     public bool IsFolded { get; init; }
 
     /// <summary>
-    /// Whether a record is refused, instead of left out, if the field is missing or null. It requires cluster
-    /// version 7.
+    /// Whether a record is refused, instead of left out, if the field is missing or null.
     /// </summary>
     public bool IsRequired { get; init; }
 
@@ -33,7 +32,7 @@ public sealed record KvIndexField(string Pointer, KvIndexFieldType Type = KvInde
     /// Returns the first field of a per-tenant index, whose entries are stored in the same Raft group as the tenant's
     /// records. The tenant is the part of a key between the index's prefix and a slash: with the prefix <c>t/</c>, the
     /// tenant of <c>t/acme/users/1</c> is <c>acme</c>. A query gives it as its first value, and a unique index is
-    /// unique within each tenant. It requires cluster version 8.
+    /// unique within each tenant.
     /// </summary>
     /// <param name="segments">The number of segments that form the tenant, from 1 to 8. Each ends in a slash, so a
     /// tenant of two segments is <c>eu/acme</c>.</param>

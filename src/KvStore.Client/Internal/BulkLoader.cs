@@ -1,6 +1,5 @@
 using KvStore.Client.Internal.Keys;
 using KvStore.Protocol.Wire;
-using KvStore.Shared.Versions;
 using KvStore.Shared.Writes;
 
 namespace KvStore.Client.Internal;
@@ -97,9 +96,8 @@ internal static class BulkLoader
     /// </summary>
     private static (int End, int Bytes) Cut(KvKeyspace keyspace, KvLoadEntry[] entries, int start)
     {
-        var topology = keyspace.Client.Dispatcher.Topology;
-        var (map, end, bytes) = (topology.Current, start + 1, SizeOf(entries[start]));
-        if (!topology.Supports(ClusterFeature.Loads)) return (end, bytes);
+        var map = keyspace.Client.Dispatcher.Topology.Current;
+        var (end, bytes) = (start + 1, SizeOf(entries[start]));
         var range = map.Find(keyspace.Name, entries[start].Key.Span);
         for (; end < entries.Length; end++)
         {

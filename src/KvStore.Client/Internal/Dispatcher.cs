@@ -5,7 +5,6 @@ using KvStore.Client.Internal.Sessions;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Internal.Wire;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal;
@@ -334,15 +333,6 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
-        if ((operation.Feature ?? (operation.UsesTtl ? ClusterFeature.KeyTtl : null)) is { } feature
-            && !Topology.Supports(feature))
-        {
-            AwaitSupport(operation, feature);
-            return;
-        }
-        // An increment keeps the TTL unasked, but no key has one below that cluster version.
-        if (operation is { KeepsTtl: true, UsesTtl: false })
-            operation.KeepsTtl = Topology.Supports(ClusterFeature.KeyTtl);
         switch (_writeIds == WriteIdSource.Sessions
             ? _sessions.Assign(operation, route.Group.GroupId) : SessionLookup.Assigned)
         {
@@ -362,16 +352,6 @@ internal sealed class Dispatcher
         if (limits is null || !Topology.MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
         else Fail(operation, new Failure(ErrorCode.InvalidArgument, refusal));
         return false;
-    }
-
-    /// <summary>
-    /// Delays or fails a write while the cluster version is too low. The write must not be sent, because a node of an
-    /// earlier release could ignore a part of it, such as its TTL.
-    /// </summary>
-    private void AwaitSupport(Operation operation, ClusterFeature feature)
-    {
-        if (!Topology.MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
-        else Fail(operation, Failure.VersionTooLow(feature, Topology.ClusterVersion));
     }
 
     private void Resume(Operation operation, bool mayDispatch)

@@ -1,7 +1,6 @@
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Shared.Errors;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -51,11 +50,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
 
     /// <summary>Whether one of the nodes that were asked for the cluster map may still answer.</summary>
     public bool HasSlowNode { get; init; }
-    /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
-    public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
     /// <summary>Whether no earlier attempt with the same write id was applied either.</summary>
     public bool ProvesNotApplied =>
-        Reported is { } error && RefusalProof.ProvesNotApplied(error.Code, ErrorReasons.Of(error));
+        Reported is { } error && RefusalProof.ProvesNotApplied(error.Code, error.Reason);
 
     /// <summary>Whether a node had an unexpected exception, which this call may or may not have caused.</summary>
     public bool IsNodeFault { get; init; }
@@ -70,15 +67,10 @@ internal sealed record Failure(ErrorCode Code, string Message)
             or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
     /// <summary>Whether a deletion needs more memory than the node has free, so the caller must split it.</summary>
-    private bool NeedsSmallerRequest => Reported is { } error && ErrorReasons.NeedsSmallerRequest(error);
+    private bool NeedsSmallerRequest => Reported is { NeedsSmallerRequest: true };
 
-    /// <summary>
-    /// For a version refusal, the version that enables the feature, or null if it is unknown. Nodes of release 0.5.0
-    /// and earlier do not report it, but add a retry delay for the features from key TTLs on that the client checks.
-    /// </summary>
-    public uint? RequiredClusterVersion => !IsVersionRefusal ? null
-        : Reported is { RequiredClusterVersion: > 0 and var version } ? version
-        : RetryAfter > TimeSpan.Zero ? ClusterFeature.KeyTtl.Version : null;
+    /// <summary>The cluster version that would enable the refused feature, or null for any other failure.</summary>
+    public uint? RequiredClusterVersion => Reported is { RequiredClusterVersion: > 0 and var version } ? version : null;
 
     /// <summary>
     /// Whether the client's credentials, endpoints or request are wrong, so that every node would return the same
@@ -93,7 +85,7 @@ internal sealed record Failure(ErrorCode Code, string Message)
         new(error.Code == ErrorCode.TokenExpired ? ErrorCode.Unavailable : error.Code, error.Message)
     {
         Reported = error,
-        Reason = ToPublic(ErrorReasons.Of(error)),
+        Reason = ToPublic(error.Reason),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
         Range = error is { Range.Keyspace.Length: 0, RangeKeyspace.Length: > 0 }
@@ -103,12 +95,6 @@ internal sealed record Failure(ErrorCode Code, string Message)
         OtherKey = error.OtherKey.Memory,
         CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
     };
-
-    public static Failure VersionTooLow(ClusterFeature feature, uint clusterVersion) =>
-        new(ErrorCode.FailedPrecondition, feature.UpgradeMessage(clusterVersion))
-        {
-            Reason = KvErrorReason.ClusterVersionTooLow,
-        };
 
     /// <summary>
     /// Returns the failure of each call on a stream that has ended with this one. An internal error does not show which

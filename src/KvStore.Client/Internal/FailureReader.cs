@@ -60,8 +60,6 @@ internal static class FailureReader
                 new(ErrorCode.ResourceExhausted, message) { Cause = call, OutcomeUnknown = true },
             StatusCode.DeadlineExceeded =>
                 new(ErrorCode.DeadlineExceeded, message) { Cause = call, OutcomeUnknown = true },
-            StatusCode.Unknown when ErrorReasons.IsReleasedInternalError(call.Status.Detail) =>
-                new(ErrorCode.Unavailable, message) { Cause = call, OutcomeUnknown = true, IsNodeFault = true },
             _ => new(ErrorCode.Unavailable, message) { Cause = call, OutcomeUnknown = !NodeChannel.NeverSent(call) },
         };
     }

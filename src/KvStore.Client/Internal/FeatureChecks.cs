@@ -13,7 +13,11 @@ internal static class FeatureChecks
         CancellationToken cancellationToken)
     {
         if (await client.SupportsAsync(feature, timeout, cancellationToken).ConfigureAwait(false)) return;
-        var failure = Failure.VersionTooLow(feature, client.Dispatcher.Topology.ClusterVersion);
+        var failure = new Failure(Protocol.V1.ErrorCode.FailedPrecondition,
+            feature.UpgradeMessage(client.Dispatcher.Topology.ClusterVersion))
+        {
+            Reason = KvErrorReason.ClusterVersionTooLow,
+        };
         throw FailureTranslation.ToException(failure, failure.Message, KvOutcome.NotApplied);
     }
 

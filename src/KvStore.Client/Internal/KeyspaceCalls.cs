@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -28,9 +27,6 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
             },
         };
         if (options.RequestedOwnLocks is { } ownsLocks) request.OwnLocks = ownsLocks;
-        if (request.OwnLocks)
-            await client.RequireAsync(ClusterFeature.OwnLocks, client.Options.Timeout, cancellationToken)
-                .ConfigureAwait(false);
         var created = await CallAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
             .ConfigureAwait(false);
         await LearnMapAsync(cancellationToken).ConfigureAwait(false);
@@ -134,18 +130,6 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
     private Task<T> CallAsync<T>(string operation, Func<Keyspaces.KeyspacesClient, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken) =>
         _calls.CallAsync($"keyspace.{operation}", $"keyspace {operation}", group: 0, client.Options.Timeout,
-            async (invoker, options) =>
-            {
-                try
-                {
-                    return await send(new Keyspaces.KeyspacesClient(invoker), options).ResponseAsync
-                        .ConfigureAwait(false);
-                }
-                catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-                {
-                    throw new KvPreconditionFailedException(
-                        $"keyspace {operation}: the node runs an earlier release, which does not support this call; "
-                        + "upgrade all nodes first", KvOutcome.NotApplied, e);
-                }
-            }, cancellationToken);
+            (invoker, options) => send(new Keyspaces.KeyspacesClient(invoker), options).ResponseAsync,
+            cancellationToken);
 }

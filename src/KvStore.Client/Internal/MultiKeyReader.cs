@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using KvStore.Client.Internal.Snapshots;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -15,12 +14,9 @@ internal static class MultiKeyReader
         KvReadOptions? options, CancellationToken cancellationToken)
     {
         List<KvBytes> wanted = [.. many.Select(key => (KvBytes)key.ToArray())];
-        var client = keys as KvClient ?? (keys as KvKeyspace)?.Client;
         var hasDefaults = options is null or { Consistency: KvConsistency.Linearizable, Revision: 0 };
 
-        var readsSnapshot = wanted.Count > 1 && hasDefaults && client is not null && await client
-            .SupportsAsync(ClusterFeature.CrossRange, client.TimeoutOf(options?.Timeout), cancellationToken)
-            .ConfigureAwait(false);
+        var readsSnapshot = wanted.Count > 1 && hasDefaults && keys is KvClient or KvKeyspace;
         var read = readsSnapshot
             ? new SnapshotRead(keys, options?.Timeout, cancellationToken).ReadAsync(wanted)
             : GetEachAsync(keys, wanted, options, cancellationToken);
@@ -28,7 +24,7 @@ internal static class MultiKeyReader
     }
 
     /// <summary>Runs one get per key concurrently.</summary>
-    public static async Task<IReadOnlyList<KvEntry?>> GetEachAsync(IKvOperations keys, IEnumerable<KvBytes> many,
+    private static async Task<IReadOnlyList<KvEntry?>> GetEachAsync(IKvOperations keys, IEnumerable<KvBytes> many,
         KvReadOptions? options, CancellationToken cancellationToken)
     {
         var reads = many.Select(key => keys.GetAsync(key, options, cancellationToken)).ToArray();

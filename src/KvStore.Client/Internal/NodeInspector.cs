@@ -8,12 +8,12 @@ using KvStore.Shared.Text;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Collects as much about one node as its release and the caller's permissions allow.</summary>
+/// <summary>Collects as much about one node as the caller's permissions allow.</summary>
 internal sealed class NodeInspector(QueriedNode node)
 {
     private readonly List<string> _omissions = [];
 
-    /// <exception cref="RpcException">The node did not return its status, which every release supports.</exception>
+    /// <exception cref="RpcException">The node did not return its status.</exception>
     public async Task<KvNodeInspection> InspectAsync()
     {
         var status = await node.CallAsync(static (invoker, options) =>

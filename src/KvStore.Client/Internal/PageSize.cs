@@ -7,7 +7,6 @@ namespace KvStore.Client.Internal;
 /// </summary>
 internal sealed class PageSize
 {
-    /// <summary>The smallest page size. Nodes of earlier releases always use this size.</summary>
     private const uint BytesMin = 1 << 20;
 
     /// <summary>The largest page size, which still fits into the HTTP/2 window of a new stream.</summary>

@@ -94,17 +94,6 @@ internal sealed class RangeCalls(KvClient client)
 
     private Task<T> CallAsync<T>(string operation, Func<Ranges.RangesClient, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken) =>
-        _calls.CallAsync($"range.{operation}", operation, group: 0, client.Options.Timeout, async (invoker, options) =>
-        {
-            try
-            {
-                return await send(new Ranges.RangesClient(invoker), options).ResponseAsync.ConfigureAwait(false);
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-            {
-                throw new KvPreconditionFailedException(
-                    $"{operation}: the node runs an earlier release, which does not support this call; upgrade all "
-                    + "nodes first", KvOutcome.NotApplied, e);
-            }
-        }, cancellationToken);
+        _calls.CallAsync($"range.{operation}", operation, group: 0, client.Options.Timeout,
+            (invoker, options) => send(new Ranges.RangesClient(invoker), options).ResponseAsync, cancellationToken);
 }

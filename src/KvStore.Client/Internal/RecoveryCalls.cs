@@ -23,19 +23,14 @@ internal sealed class RecoveryCalls(Dispatcher dispatcher, string address)
         }
     }
 
-    public async Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace>? HeldRanges)> InspectAsync(CallOptions options)
+    public async Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace> HeldRanges)> InspectAsync(CallOptions options)
     {
-        KvClusterMap? map = null;
         try
         {
-            map = KvClusterMap.From(await dispatcher.Connections.To(address).Cluster
+            var map = KvClusterMap.From(await dispatcher.Connections.To(address).Cluster
                 .GetMapAsync(new GetMapRequest(), options).ConfigureAwait(false));
             var held = await Service.ListHeldRangesAsync(new ListHeldRangesRequest(), options).ConfigureAwait(false);
             return (map, [.. held.Ranges.Select(KvRangePlace.From)]);
-        }
-        catch (RpcException e) when (map is not null && e.StatusCode == StatusCode.Unimplemented)
-        {
-            return (map, null);
         }
         catch (RpcException e)
         {

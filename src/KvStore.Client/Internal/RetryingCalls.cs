@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
+using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Protocol;
 
@@ -28,7 +29,8 @@ internal sealed class RetryingCalls(KvClient client)
         Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
         TimeSpan? attemptMax = null) =>
         CallTelemetry.TellAsync(operation, "",
-            telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown, attemptMax));
+            telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown, attemptMax,
+                acceptsOldCluster: VersionCheck.Exempts(operation)));
 
     /// <summary>Makes a call that changes no data, and asks the leader of a key's group first.</summary>
     public Task<T> CallForKeyAsync<T>(string operation, string keyspace, KvBytes key, TimeSpan limit,
@@ -37,7 +39,7 @@ internal sealed class RetryingCalls(KvClient client)
         var group = _dispatcher.Topology.Current.Find(keyspace, key.Span)?.Group.GroupId ?? 0;
         return CallTelemetry.TellAsync(operation, keyspace,
             telemetry => RepeatAsync(telemetry, operation, group, limit, send, cancellationToken, null, attemptMax,
-                outcomeOfLostAnswer: KvOutcome.NotApplied));
+                outcomeOfLostAnswer: KvOutcome.NotApplied, VersionCheck.Exempts(operation)));
     }
 
     /// <summary>
@@ -46,8 +48,10 @@ internal sealed class RetryingCalls(KvClient client)
     /// </summary>
     public async Task<T> RepeatAsync<T>(CallTelemetry? telemetry, string what, ulong group, TimeSpan limit,
         Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
-        TimeSpan? attemptMax = null, KvOutcome outcomeOfLostAnswer = KvOutcome.Unknown)
+        TimeSpan? attemptMax = null, KvOutcome outcomeOfLostAnswer = KvOutcome.Unknown, bool acceptsOldCluster = false)
     {
+        // The client of an HTTP request calls its own node, which checks the version itself.
+        var checksVersion = !acceptsOldCluster && _dispatcher.Connections.Only is null;
         var started = _time.GetTimestamp();
         var outcome = KvOutcome.NotApplied;
         Failure? failure = null;
@@ -59,15 +63,24 @@ internal sealed class RetryingCalls(KvClient client)
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             var address = AddressFor(group, attempt);
             var (left, most) = (limit - _time.GetElapsedTime(started), attemptMax ?? AttemptMax);
+            var isSent = false;
             try
             {
                 telemetry?.Attempt(address);
                 var headers = telemetry?.Headers;
                 if (client.FollowerFence is > 0 and var fence)
                     (headers ??= []).Add(CallHeaders.FollowerFence, fence.ToString(CultureInfo.InvariantCulture));
-                var options =
-                    new CallOptions(headers, Ambient.UtcNow + (left < most ? left : most), cancellationToken);
-                return await send(InvokerTo(address), options).ConfigureAwait(false);
+                var node = InvokerTo(address);
+                var deadline = Ambient.UtcNow + (left < most ? left : most);
+                var refusal = !checksVersion ? null : await _dispatcher.Topology.Version
+                    .ExamineAsync(node, new CallOptions(null, deadline, cancellationToken)).ConfigureAwait(false);
+                if (refusal is null)
+                {
+                    isSent = true;
+                    return await send(node, new CallOptions(headers, deadline, cancellationToken))
+                        .ConfigureAwait(false);
+                }
+                failure = refusal;
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
                 or ObjectDisposedException or OperationCanceledException)
@@ -79,7 +92,7 @@ internal sealed class RetryingCalls(KvClient client)
             }
             if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);
             failure = _dispatcher.Topology.NoteRefusal(failure);
-            if (failure.OutcomeUnknown)
+            if (failure.OutcomeUnknown && isSent)
             {
                 Ambient.Sometimes("a unary call loses its answer");
                 outcome = outcomeOfLostAnswer;

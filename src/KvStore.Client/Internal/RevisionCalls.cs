@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using KvStore.Client.Internal.Keys;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -14,8 +13,7 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
         CancellationToken cancellationToken)
     {
         var scan = CallOptionChecks.Checked(options.Scan);
-        var timeout = await RequireVersionAsync(ClusterFeature.Queries, scan.Timeout, cancellationToken)
-            .ConfigureAwait(false);
+        var timeout = client.TimeoutOf(scan.Timeout);
         var request = RequestOf(prefix.Add(range), options);
         var (entries, left) = (new List<KvEntry>(), scan.Limit > 0 ? scan.Limit : long.MaxValue);
         var pageSize = scan.PageSize > 0 ? scan.PageSize : int.MaxValue;
@@ -41,8 +39,7 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
 
     public async Task CompactAsync(ulong revision, KvBytes key, CancellationToken cancellationToken)
     {
-        var timeout = await RequireVersionAsync(ClusterFeature.ExplicitCompaction, null, cancellationToken)
-            .ConfigureAwait(false);
+        var timeout = client.Options.Timeout;
         var request = new CompactRequest { Keyspace = keyspace, Key = StoredKey(key), Revision = revision };
         var mayHaveCompacted = false;
         try
@@ -60,22 +57,12 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
 
     public async Task<KvRevisionBounds> GetBoundsAsync(KvBytes key, CancellationToken cancellationToken)
     {
-        var timeout = await RequireVersionAsync(ClusterFeature.ExplicitCompaction, null, cancellationToken)
-            .ConfigureAwait(false);
+        var timeout = client.Options.Timeout;
         var request = new DescribeHistoryRequest { Keyspace = keyspace, Key = StoredKey(key) };
         var history = await _calls.CallForKeyAsync("describe_history", keyspace, request.Key.Memory, timeout,
             (node, call) => new Kv.KvClient(node).DescribeHistoryAsync(request, call).ResponseAsync, cancellationToken)
             .ConfigureAwait(false);
         return new KvRevisionBounds(history.OldestRevision, history.Header.Revision);
-    }
-
-    private async Task<TimeSpan> RequireVersionAsync(ClusterFeature feature, TimeSpan? wanted,
-        CancellationToken cancellationToken)
-    {
-        ObjectDisposedException.ThrowIf(client.IsDisposed, client);
-        var timeout = client.TimeoutOf(wanted);
-        await client.RequireAsync(feature, timeout, cancellationToken).ConfigureAwait(false);
-        return timeout;
     }
 
     private ByteString StoredKey(KvBytes key) => ByteString.CopyFrom(prefix.Add(KvRange.From(key)).Start.Span);

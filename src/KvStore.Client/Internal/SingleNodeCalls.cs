@@ -7,6 +7,8 @@ namespace KvStore.Client.Internal;
 /// <summary>The calls of <see cref="KvCluster"/> that ask particular nodes, and that are not retried.</summary>
 internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
 {
+    private static readonly TimeSpan MapAnswerTimeMax = TimeSpan.FromSeconds(3);
+
     private readonly NodeCalls _nodes = new(dispatcher.Connections, dispatcher.Topology);
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => MapAsync(new(), cancellationToken);
@@ -35,6 +37,31 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
             $"cluster map: {string.Join("; ", failures.Select(f => f.Message))}", KvOutcome.NotApplied);
     }
 
+    public async Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken cancellationToken)
+    {
+        var members = known.Nodes.Where(node => node.State is not (KvNodeState.Expected or KvNodeState.Lost));
+        var maps = await Task.WhenAll(members.Select(node => MapOfAsync(node.Id, cancellationToken)))
+            .ConfigureAwait(false);
+        return maps.OfType<KvClusterMap>().Prepend(known).MaxBy(map => map.Revision)!;
+    }
+
+    /// <summary>Returns one node's cluster map, or null if the node has not answered.</summary>
+    private async Task<KvClusterMap?> MapOfAsync(ulong node, CancellationToken cancellationToken)
+    {
+        if (dispatcher.Topology.AddressOf(node) is not { } address) return null;
+        try
+        {
+            var map = await dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
+                new CallOptions(null, Ambient.UtcNow + MapAnswerTimeMax, cancellationToken)).ConfigureAwait(false);
+            return dispatcher.Topology.Learn(map, address) is null ? KvClusterMap.From(map) : null;
+        }
+        catch (RpcException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+
     public async Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken)
     {
         var address = Endpoint.Parse(endpoint).First().Address;
@@ -42,8 +69,8 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
         {
             return KvNodeStatus.From(
                 await _nodes.CallAsync(address, Options(cancellationToken),
-                    static (node, options) => node.Cluster.StatusAsync(new StatusRequest(), options),
-                    static status => status.NodeId).ConfigureAwait(false));
+                    static (node, options) => node.Cluster.StatusAsync(new StatusRequest(), options))
+                    .ConfigureAwait(false));
         }
         catch (RpcException e)
         {
@@ -89,7 +116,7 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
 
     public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken)
     {
-        var answer = await PollAsync<VerifyResponse>(endpoint, "verify", "verify its data",
+        var answer = await PollAsync<VerifyResponse>(endpoint, "verify",
             static (node, last, options) => node.VerifyAsync(new VerifyRequest { Ticket = last?.Ticket ?? 0 }, options),
             static answer => answer.Done, cancellationToken).ConfigureAwait(false);
         return new KvVerification((long)answer.Bytes,
@@ -97,7 +124,7 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
     }
 
     public async Task<KvEncryptionStatus> RewriteFilesAsync(string endpoint, CancellationToken cancellationToken) =>
-        KvEncryptionStatus.From(await PollAsync<EncryptionStatus>(endpoint, "rewrite", "encrypt its files",
+        KvEncryptionStatus.From(await PollAsync<EncryptionStatus>(endpoint, "rewrite",
             static (node, last, options) =>
                 node.RewriteFilesAsync(new RewriteFilesRequest { Poll = last is not null }, options),
             static status => !status.NeedsRewrite, cancellationToken).ConfigureAwait(false));
@@ -107,7 +134,7 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
             cancellationToken);
 
     /// <summary>Repeats a call, which receives the previous response, until the node has finished its work.</summary>
-    private async Task<T> PollAsync<T>(string endpoint, string operation, string ability,
+    private async Task<T> PollAsync<T>(string endpoint, string operation,
         Func<Cluster.ClusterClient, T?, CallOptions, AsyncUnaryCall<T>> send, Func<T, bool> isDone,
         CancellationToken cancellationToken) where T : class
     {
@@ -123,12 +150,6 @@ internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
                 if (isDone(answer)) return answer;
                 await Ambient.Delay(TimeSpan.FromMilliseconds(pause), cancellationToken).ConfigureAwait(false);
             }
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new KvPreconditionFailedException(
-                $"{operation}: the node runs an earlier release, which cannot {ability}; upgrade all nodes first",
-                KvOutcome.NotApplied, e);
         }
         catch (RpcException e)
         {

@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 using OperationKind = KvStore.Protocol.Wire.OperationKind;
 
 namespace KvStore.Client.Internal;
@@ -32,9 +31,7 @@ internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int Reques
     public static FrozenDictionary<string, SizeLimits> Of(ClusterMap map)
     {
         var requestBytesMax = Math.Max(Ordinary.RequestBytesMax, (int)map.RequestBytesMax - FramingBytes);
-        var etcd = !ClusterFeature.LargeEtcdRecords.IsEnabledAt(map.ClusterVersion)
-            ? Ordinary with { IsEtcd = true, Advice = " Run kvctl cluster upgrade to raise the limit." }
-            : requestBytesMax >= Highest.RequestBytesMax ? Highest
+        var etcd = requestBytesMax >= Highest.RequestBytesMax ? Highest
             : Highest with { RequestBytesMax = requestBytesMax, Advice = " Raise the nodes' setting ValueBytesMax." };
         var large = map.Keyspaces.Where(keyspace => keyspace.Etcd).Select(keyspace => keyspace.Name).ToHashSet();
         return map.Ranges.Select(range => range.Keyspace).Distinct()

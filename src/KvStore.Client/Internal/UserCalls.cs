@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 using UsersClient = KvStore.Protocol.V1.Users.UsersClient;
 
 namespace KvStore.Client.Internal;
@@ -23,9 +22,6 @@ internal sealed class UserCalls(KvClient client)
         _calls.CallAsync(operation, NameOf(operation), 0, client.Options.Timeout,
             (invoker, options) => send(new UsersClient(invoker), options).ResponseAsync, cancellationToken,
             attemptMax: attemptMax);
-
-    public ValueTask RequireAsync(ClusterFeature feature, CancellationToken cancellationToken) =>
-        client.RequireAsync(feature, client.Options.Timeout, cancellationToken);
 
     public Task<ListUsersResponse> ListAsync(string operation, CancellationToken cancellationToken) =>
         CallAsync(operation, (users, options) => users.ListAsync(new ListUsersRequest(), options), cancellationToken);

@@ -83,8 +83,8 @@ public sealed class KvMigrations
         CompleteAsync(migration, leaseSeconds, hasBaseWrites: false, cancellationToken);
 
     /// <inheritdoc cref="CompleteAsync(KvMigrationStatus, IReadOnlyDictionary{KvLeaseId, long}, CancellationToken)"/>
-    /// <param name="hasBaseWrites">Whether all writes of the base revision were loaded, and none is a deletion. From
-    /// cluster version 6 on, watches can then start at that revision.</param>
+    /// <param name="hasBaseWrites">Whether all writes of the base revision were loaded, and none is a deletion.
+    /// Watches can then start at that revision.</param>
     [OverloadResolutionPriority(-1)]
     public Task<KvMigrationStatus> CompleteAsync(KvMigrationStatus migration,
         IReadOnlyDictionary<KvLeaseId, long> leaseSeconds, bool hasBaseWrites,

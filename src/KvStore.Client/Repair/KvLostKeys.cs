@@ -6,8 +6,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Repair;
 
 /// <summary>
-/// Lists and removes the keys that are corrupt on all replicas. The calls require cluster version 9 and the admin
-/// permission on the cluster. Thread-safe.
+/// Lists and removes the keys that are corrupt on all replicas. The calls require the admin permission on the
+/// cluster. Thread-safe.
 /// </summary>
 public sealed class KvLostKeys
 {
@@ -21,7 +21,6 @@ public sealed class KvLostKeys
     /// <param name="limit">The maximum number of items.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The group does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">The cluster version is too low.</exception>
     public async Task<KvLostKeyList> ListAsync(ulong group, int limit = int.MaxValue,
         CancellationToken cancellationToken = default)
     {
@@ -52,8 +51,8 @@ public sealed class KvLostKeys
     /// <param name="force">Whether to continue although a replica that is down or behind may have copies.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The group does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">A node may have intact copies, the cluster accepts no writes,
-    /// or its version is too low.</exception>
+    /// <exception cref="KvPreconditionFailedException">A node may have intact copies, or the cluster accepts no
+    /// writes.</exception>
     public async Task<KvAcceptedLoss> AcceptAsync(ulong group, bool force = false,
         CancellationToken cancellationToken = default)
     {
@@ -76,17 +75,7 @@ public sealed class KvLostKeys
     /// <summary>An attempt gets the whole timeout, because the leader waits for unresponsive replicas.</summary>
     private Task<T> CallAsync<T>(string operation, string what, ulong group,
         Func<Recovery.RecoveryClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>
-        _calls.CallAsync($"cluster.{operation}", what, group, _client.Options.Timeout, async (invoker, options) =>
-        {
-            try
-            {
-                return await send(new Recovery.RecoveryClient(invoker), options).ResponseAsync.ConfigureAwait(false);
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-            {
-                throw new KvPreconditionFailedException(
-                    $"{what}: the node runs an earlier release, which does not support this call; upgrade all nodes "
-                    + "first", KvOutcome.NotApplied, e);
-            }
-        }, cancellationToken, attemptMax: _client.Options.Timeout);
+        _calls.CallAsync($"cluster.{operation}", what, group, _client.Options.Timeout,
+            (invoker, options) => send(new Recovery.RecoveryClient(invoker), options).ResponseAsync, cancellationToken,
+            attemptMax: _client.Options.Timeout);
 }

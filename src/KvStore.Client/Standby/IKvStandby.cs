@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace KvStore.Client.Standby;
 
 /// <summary>
-/// The calls with which the package KvStore.Backup runs a standby. They require cluster version 6 and the permission to
+/// The calls with which the package KvStore.Backup runs a standby. They require the permission to
 /// administer the cluster. Thread-safe, and each call can be retried.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -35,7 +35,7 @@ public interface IKvStandby
     /// <param name="batch">A number that must not decrease under one fence, so that late calls are refused.</param>
     /// <param name="entries">
     /// The entries in strictly ascending key order. Version 0 deletes a key. An entry with a lease has the source
-    /// cluster's lease id, and the full TTL of that lease. From cluster version 7 on, an etcd keyspace keeps the lease
+    /// cluster's lease id, and the full TTL of that lease. An etcd keyspace keeps the lease
     /// ids, and also the revisions if they ascend from call to call. Other keyspaces ignore revisions.
     /// </param>
     /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
@@ -44,8 +44,8 @@ public interface IKvStandby
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Gives an etcd keyspace of a standby the source's leases with their full TTLs, even if they have no keys. The
-    /// call requires cluster version 7. The other parameters are those of <see cref="ReplicateAsync"/>.
+    /// Gives an etcd keyspace of a standby the source's leases with their full TTLs, even if they have no keys.
+    /// The other parameters are those of <see cref="ReplicateAsync"/>.
     /// </summary>
     Task ReplicateLeasesAsync(string keyspace, ulong fence, ulong batch,
         IReadOnlyDictionary<KvLeaseId, TimeSpan> leases, CancellationToken cancellationToken = default) =>

@@ -50,7 +50,7 @@ public interface IKvTransactionContext : IKvReader
     /// <summary>
     /// Adds to an integer at the commit, without reading it, so concurrent additions never conflict. A missing key
     /// counts as 0. If the value is not a signed 64-bit integer or the final sum would overflow, the transaction fails
-    /// with <see cref="KvPreconditionFailedException"/>. Below cluster version 4, the key is read.
+    /// with <see cref="KvPreconditionFailedException"/>.
     /// </summary>
     /// <inheritdoc cref="IncrementAsync" path="/param"/>
     async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,

@@ -25,12 +25,12 @@ public sealed class KvCompare
 
     /// <summary>
     /// Compares a key's value as a signed 64-bit decimal integer. A missing key counts as 0. If the value is not such
-    /// an integer, every comparison is false. In a nested transaction, it requires cluster version 5.
+    /// an integer, every comparison is false.
     /// </summary>
     public static KvComparand<long> IntegerValue(KvBytes key) =>
         On<long>(() => On(key), static (c, n) => c.Integer = n);
 
-    /// <summary>Compares the values of all keys in an interval as integers. It requires cluster version 5.</summary>
+    /// <summary>Compares the values of all keys in an interval as integers.</summary>
     public static KvComparand<long> IntegerValue(KvRange range) =>
         On<long>(() => On(range), static (c, n) => c.Integer = n);
 
@@ -81,14 +81,13 @@ public sealed class KvCompare
 
     /// <summary>
     /// Requires that the key has been neither put nor deleted after a revision of its range. The condition does not
-    /// hold if that revision has been compacted. It requires cluster version 3.
+    /// hold if that revision has been compacted.
     /// </summary>
     public static KvCompare UnchangedSince(KvBytes key, ulong revision) => new(Unchanged(On(key), revision));
 
     /// <summary>
     /// Requires that no key in the interval has been put or deleted after a revision. The interval must lie within the
-    /// range to which the revision belongs. The condition does not hold if the revision has been compacted. It requires
-    /// cluster version 3.
+    /// range to which the revision belongs. The condition does not hold if the revision has been compacted.
     /// </summary>
     public static KvCompare UnchangedSince(KvRange range, ulong revision) => new(Unchanged(On(range), revision));
 

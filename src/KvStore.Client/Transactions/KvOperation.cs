@@ -63,7 +63,7 @@ public sealed class KvOperation
 
     /// <summary>
     /// Applies an atomic update to a key. If the update is refused, the whole transaction fails. The result is a
-    /// <see cref="KvUpdateResult"/>. In a nested transaction, an update requires cluster version 5.
+    /// <see cref="KvUpdateResult"/>.
     /// </summary>
     /// <param name="key">The key. For a numbered put, it is the counter.</param>
     /// <param name="update">The update.</param>
@@ -158,7 +158,7 @@ public sealed class KvOperation
     }
 
     /// <summary>
-    /// Returns a copy of this put that sets the key's version, as a restore does. Needs cluster version 9.
+    /// Returns a copy of this put that sets the key's version, as a restore does.
     /// </summary>
     /// <param name="version">As in <see cref="KvWriteOptions.Version"/>.</param>
     /// <exception cref="KvInvalidArgumentException">This operation is not a put, or is an atomic update.</exception>
@@ -166,7 +166,7 @@ public sealed class KvOperation
         ? Of(new V1.TransactionPut(put) { Version = version })
         : throw new KvInvalidArgumentException("Only a put accepts a version.");
 
-    /// <summary>A put of the stored integer plus a delta. It requires cluster version 4.</summary>
+    /// <summary>A put of the stored integer plus a delta.</summary>
     internal static KvOperation PutSum(KvBytes key, long delta, KvLeaseId lease) =>
         Of(new V1.TransactionPut { Key = Bytes(key), Increment = delta, Lease = lease.Value });
 

@@ -1,9 +1,6 @@
 using Google.Protobuf;
-using Google.Protobuf.Collections;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Transactions;
-using KvStore.Client.Internal.Updates;
-using KvStore.Shared.Versions;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
@@ -97,7 +94,7 @@ public sealed class KvTransaction
     /// <exception cref="KvLeaseNotFoundException">A put names a lease that does not exist, has expired or was
     /// revoked.</exception>
     /// <exception cref="KvPreconditionFailedException">The current state does not allow an operation, such as keeping a
-    /// property of a missing key, or the transaction requires a higher cluster version.</exception>
+    /// property of a missing key.</exception>
     /// <exception cref="KvFencedException">The fencing token no longer holds the lock.</exception>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<KvTransactionResult> CommitAsync(KvWriteOptions? options = null,
@@ -130,76 +127,15 @@ public sealed class KvTransaction
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
         var isOnOneKey = SingleKey.IsAllOf(request, key);
-        var mayNeedFallback = UpdateFallback.IsNeeded(keyspace.Client, request);
-        // The first call of a client must take its place in the order of its key before the cluster map arrives.
-        if (mayNeedFallback && !(isOnOneKey && keyspace.Client.Dispatcher.Topology.ClusterVersion == 0))
-            return keyspace.Prefix.Strip(
-                UpdateFallback.CommitAsync(keyspace, request.Clone(), options, cancellationToken));
         var bytes = request.ToByteArray();
         if (bytes.Length > SizeLimits.Ordinary.RequestBytesMax
             && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
             throw new KvInvalidArgumentException(refusal);
-        var commit = new SerializedTransaction(key, bytes, UsesTtl(_request))
+        var commit = new SerializedTransaction(key, bytes)
         {
             IsOnOneKey = isOnOneKey, MayReturnValue = isOnOneKey && SingleKey.MayReturnValue(request),
         };
-        return SelfConflicts.Report(keyspace, request,
-            mayNeedFallback ? SendOrEmulateAsync(keyspace, commit, options, cancellationToken)
-            : !_request.AcrossRanges && !UsesUnchangedSince(_request)
-                ? keyspace.CommitAsync(commit, options, cancellationToken)
-                : SendIfSupportedAsync(keyspace, commit, options, cancellationToken));
-    }
-
-    private static async ValueTask<KvTransactionResult> SendOrEmulateAsync(KvKeyspace keyspace,
-        SerializedTransaction commit, KvWriteOptions? options, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await keyspace.CommitAsync(commit with { Feature = ClusterFeature.AtomicUpdates }, options,
-                cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvException e) when (e is { Reason: KvErrorReason.ClusterVersionTooLow, OutcomeUnknown: false })
-        {
-            var request = V1.TransactionRequest.Parser.ParseFrom(commit.Bytes);
-            return await keyspace.Prefix
-                .Strip(UpdateFallback.CommitAsync(keyspace, request, options, cancellationToken)).ConfigureAwait(false);
-        }
-    }
-
-    private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(KvKeyspace keyspace,
-        SerializedTransaction commit, KvWriteOptions? options, CancellationToken cancellationToken)
-    {
-        await keyspace.Client
-            .RequireAsync(ClusterFeature.CrossRange, keyspace.Client.TimeoutOf(options?.Timeout), cancellationToken)
-            .ConfigureAwait(false);
-        return await keyspace.CommitAsync(commit, options, cancellationToken).ConfigureAwait(false);
-    }
-
-    private static bool UsesUnchangedSince(V1.TransactionRequest transaction)
-    {
-        for (var i = 0; i < transaction.Compares.Count; i++)
-            if (transaction.Compares[i].HasUnchangedSince) return true;
-        return UsesUnchangedSince(transaction.Success) || UsesUnchangedSince(transaction.Failure);
-    }
-
-    private static bool UsesUnchangedSince(RepeatedField<V1.TransactionOperation> operations)
-    {
-        for (var i = 0; i < operations.Count; i++)
-            if (operations[i].Transaction is { } nested && UsesUnchangedSince(nested)) return true;
-        return false;
-    }
-
-    private static bool UsesTtl(V1.TransactionRequest transaction) =>
-        UsesTtl(transaction.Success) || UsesTtl(transaction.Failure);
-
-    private static bool UsesTtl(RepeatedField<V1.TransactionOperation> operations)
-    {
-        for (var i = 0; i < operations.Count; i++)
-        {
-            if (operations[i].Put is { TtlMs: not 0 } or { KeepTtl: true }) return true;
-            if (operations[i].Transaction is { } nested && UsesTtl(nested)) return true;
-        }
-        return false;
+        return SelfConflicts.Report(keyspace, request, keyspace.CommitAsync(commit, options, cancellationToken));
     }
 
     internal static ByteString? FirstKey(V1.TransactionRequest transaction) =>

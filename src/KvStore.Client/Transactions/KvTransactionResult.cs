@@ -12,7 +12,7 @@ public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOn
 {
     /// <summary>
     /// Explains an integer condition that was false because the stored value is not an integer, or is null. It covers
-    /// nested transactions too, and requires cluster version 6.
+    /// nested transactions too.
     /// </summary>
     public string? Warning { get; init; }
 

@@ -15,18 +15,18 @@ public sealed class KvIssuer
     /// <summary>The value that the claim <c>aud</c> must contain. No other service should accept it.</summary>
     public required string Audience { get; init; }
 
-    /// <summary>Further values that are accepted like <see cref="Audience"/>. They need cluster version 7.</summary>
+    /// <summary>Further values that are accepted like <see cref="Audience"/>.</summary>
     public IReadOnlyList<string> OtherAudiences { get; init; } = [];
 
     /// <summary>
     /// Whether the claim <c>client_id</c> counts as the audience of a token that has no claim <c>aud</c>, such as an
-    /// access token of Amazon Cognito. It needs cluster version 7.
+    /// access token of Amazon Cognito.
     /// </summary>
     public bool AcceptsClientId { get; init; }
 
     /// <summary>
     /// The URL of the discovery document, or null for the standard path below <see cref="Url"/>. The document must
-    /// name <see cref="Url"/> as its issuer. It needs cluster version 7.
+    /// name <see cref="Url"/> as its issuer.
     /// </summary>
     public string? DiscoveryUrl { get; init; }
 
@@ -43,7 +43,7 @@ public sealed class KvIssuer
     public bool IsKubernetes { get; init; }
 
     /// <summary>
-    /// Whether the issuer was added in this cluster, from cluster version 7 on. A standby then keeps its settings
+    /// Whether the issuer was added in this cluster. A standby then keeps its settings
     /// and keys, and copies only the name claim and the rules of the primary's issuer with the same name.
     /// </summary>
     public bool IsLocal { get; internal init; }

@@ -1,11 +1,10 @@
 using KvStore.Client.Internal;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Users;
 
 /// <summary>
-/// Manages the identity providers whose tokens the cluster trusts. It needs users and cluster version 6. The required
+/// Manages the identity providers whose tokens the cluster trusts. It needs users. The required
 /// permission, the errors and the propagation times are those of <see cref="KvUsers"/>.
 /// </summary>
 public sealed class KvIssuers
@@ -28,16 +27,8 @@ public sealed class KvIssuers
             DiscoveryUrl = issuer.DiscoveryUrl ?? "",
         };
         if (issuer.Keys is { } keys) request.Keys = keys;
-        return SendAsync();
-
-        async Task SendAsync()
-        {
-            // A node of an earlier release would ignore these fields.
-            if (request is not { OtherAudiences.Count: 0, AcceptsClientId: false, DiscoveryUrl: "" })
-                await _calls.RequireAsync(ClusterFeature.IssuerOptions, cancellationToken).ConfigureAwait(false);
-            await _calls.ChangeAsync("issuer.trust", (users, options) => users.TrustIssuerAsync(request, options),
-                cancellationToken).ConfigureAwait(false);
-        }
+        return _calls.ChangeAsync("issuer.trust", (users, options) => users.TrustIssuerAsync(request, options),
+            cancellationToken);
     }
 
     /// <summary>Removes an issuer with its rules, and terminates the running calls of its tokens.</summary>

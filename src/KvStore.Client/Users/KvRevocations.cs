@@ -6,7 +6,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Users;
 
 /// <summary>
-/// Revokes the certificates of clients and nodes. It needs cluster version 6 and, if the cluster has users,
+/// Revokes the certificates of clients and nodes. If the cluster has users, it needs
 /// <see cref="KvAdmin.Users"/>.
 /// </summary>
 public sealed class KvRevocations

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using Google.Protobuf;
-using Grpc.Core;
 using KvStore.Client.Internal;
 using KvStore.Protocol.V1;
 
@@ -38,8 +37,8 @@ public sealed class KvUsers : IKvUsers
     /// Creates the first user, with the role <c>admin</c>. From then on, the cluster requires authentication.
     /// </summary>
     /// <inheritdoc cref="AddAsync"/>
-    /// <exception cref="KvPreconditionFailedException">The cluster already has users, a node does not require TLS, or
-    /// the cluster version is below 2.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster already has users, or a node does not require
+    /// TLS.</exception>
     public Task InitializeAsync(string name, string? password = null, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("user.init",
             (users, options) => users.InitializeAsync(Request(name, password, []), options), cancellationToken);
@@ -112,18 +111,10 @@ public sealed class KvUsers : IKvUsers
     /// </summary>
     public async Task<byte[]> ExportAsync(CancellationToken cancellationToken = default)
     {
-        try
-        {
-            var exported = await _calls.CallAsync("user.export",
-                (users, options) => users.ExportAsync(new ExportUsersRequest(), options), cancellationToken)
-                .ConfigureAwait(false);
-            return exported.Content.ToByteArray();
-        }
-        catch (KvException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
-        {
-            // The node's release does not support users, so the cluster cannot have any.
-            return [];
-        }
+        var exported = await _calls.CallAsync("user.export",
+            (users, options) => users.ExportAsync(new ExportUsersRequest(), options), cancellationToken)
+            .ConfigureAwait(false);
+        return exported.Content.ToByteArray();
     }
 
     /// <summary>

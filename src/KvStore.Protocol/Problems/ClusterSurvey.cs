@@ -20,8 +20,7 @@ internal sealed class ClusterSurvey(NodeFanOut nodes, TimeSpan timeout)
 
     /// <summary>
     /// Whether the result is for a page that is refreshed often and may be public. The report then names no keys, and
-    /// does without the examination, and without the costly or audited calls that releases before 0.8.0 need for their
-    /// load and their settings.
+    /// does without the examination.
     /// </summary>
     public bool IsForOverview { get; init; }
 
@@ -69,11 +68,10 @@ internal sealed class ClusterSurvey(NodeFanOut nodes, TimeSpan timeout)
         var answeredAt = Ambient.Time.GetTimestamp();
         var report = new NodeReport(new() { NodeId = node.Id, ClientAddress = node.Address }, status)
         {
-            Failure = failure?.Cause == NoAnswerCause.OlderRelease ? null : failure,
+            Failure = failure,
             Gauges = [.. measured?.Gauges ?? []], Vitals = measured?.Vitals, Settings = measured?.Vitals?.Settings,
             Load = measured?.Vitals?.Load,
         };
-        if (measured is { Vitals: null }) report = await AskEarlierReleaseAsync(node, report).ConfigureAwait(false);
         if (IsForOverview && report.Load is { } load)
             foreach (var row in load.Keys.Concat(load.ContendedKeys))
                 row.Key = new ReportedKey { Keyspace = row.Key.Keyspace, Hidden = true };
@@ -81,7 +79,6 @@ internal sealed class ClusterSurvey(NodeFanOut nodes, TimeSpan timeout)
         if (examination is null) return (report, answeredAt);
 
         var (examined, unexamined) = await examination.ConfigureAwait(false);
-        if (unexamined?.Cause == NoAnswerCause.OlderRelease) unexamined = null;
         report = report with { Examination = examined?.Examination, Failure = report.Failure ?? unexamined };
         return (report, answeredAt);
     }
@@ -93,20 +90,6 @@ internal sealed class ClusterSurvey(NodeFanOut nodes, TimeSpan timeout)
         var request = new MetricsRequest { ExamineMs = (uint)milliseconds };
         return TryAsync(node, (invoker, options) =>
             new Monitoring.MonitoringClient(invoker).MetricsAsync(request, options));
-    }
-
-    /// <summary>Adds what the release supports and the caller's permissions allow.</summary>
-    private async Task<NodeReport> AskEarlierReleaseAsync(QueriedNode node, NodeReport report)
-    {
-        var (slow, _) = await TryAsync(node, static (invoker, options) =>
-            new Diagnostics.DiagnosticsClient(invoker).SlowAsync(new(), options)).ConfigureAwait(false);
-        report = report with { SlowSyncs = [.. slow?.Syncs ?? []] };
-        if (IsForOverview) return report;
-        var top = TryAsync(node, static (invoker, options) =>
-            new Diagnostics.DiagnosticsClient(invoker).TopAsync(new() { Limit = 1 }, options));
-        var (details, _) = await TryAsync(node, static (invoker, options) =>
-            new Diagnostics.DiagnosticsClient(invoker).InspectAsync(new(), options)).ConfigureAwait(false);
-        return report with { Settings = details?.Settings, Load = (await top.ConfigureAwait(false)).Response };
     }
 
     private static async Task<(T? Response, MissingNode? Failure)> TryAsync<T>(QueriedNode node,

@@ -5,9 +5,6 @@ namespace KvStore.Protocol.Problems;
 /// <summary>Finds the differences between nodes that an operator has left behind, and unmet policies.</summary>
 internal static class ConfigurationProblems
 {
-    /// <summary>The releases that support this cluster version tolerate different election timeouts.</summary>
-    private const uint PromisesVersion = 8;
-
     public static IEnumerable<Problem> Find(ClusterReport cluster) =>
         ((Problem?[])[Upgrade(cluster), .. Settings(cluster), .. Unencrypted(cluster), .. Placement(cluster)])
         .OfType<Problem>();
@@ -35,14 +32,8 @@ internal static class ConfigurationProblems
             };
     }
 
-    private static IEnumerable<Problem?> Settings(ClusterReport cluster)
-    {
-        foreach (var (name, effect) in SharedSettings.Effects) yield return Difference(cluster, name, effect);
-        if (cluster.Reporting.All(node => node.Status!.NewestClusterVersion >= PromisesVersion)) yield break;
-        foreach (var name in SharedSettings.ElectionTimeouts)
-            if (Difference(cluster, name, "While a release before 0.8.0 runs, reads can be stale.") is { } found)
-                yield return found with { IsCritical = true };
-    }
+    private static IEnumerable<Problem?> Settings(ClusterReport cluster) =>
+        SharedSettings.Effects.Select(setting => Difference(cluster, setting.Name, setting.Effect));
 
     private static Problem? Difference(ClusterReport cluster, string name, string effect)
     {

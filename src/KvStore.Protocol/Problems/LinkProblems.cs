@@ -13,8 +13,8 @@ internal static class LinkProblems
     /// <summary>By then both ends have noticed a cut, so it does not appear to affect one direction only.</summary>
     private const int MissedPingsMin = 4;
 
-    /// <summary>How long a started node may need to hear its peers, and an earlier release to measure them.</summary>
-    private const ulong ConnectMs = 5_000, MeasureMs = 15_000;
+    /// <summary>How long a started node may need to hear its peers.</summary>
+    private const ulong ConnectMs = 5_000;
 
     private const string NetworkEvents = "kvctl events --kind network";
 
@@ -59,9 +59,7 @@ internal static class LinkProblems
             return outgoing is { HearsUs: true } ? true
                 : HasFailed(outgoing) && (outgoing.HasHearsUs || outgoing.IsHeard) ? false : null;
         // A node lists its links only once it has a map.
-        if ((from.Vitals ?? to.Vitals) is not null) return null;
-        // An earlier release knows only whether its pings are answered, which takes both directions.
-        return from.Status?.RoundTripMicroseconds.ContainsKey(to.Id);
+        return null;
     }
 
     private static bool HasFailed(PeerLinkVitals link) => link.MissedPings >= MissedPingsMin;
@@ -81,7 +79,7 @@ internal static class LinkProblems
 
     /// <summary>Whether the node's silence on a link cannot be due to the node itself.</summary>
     private static bool WouldSend(NodeReport node) => node is { Status: { } status, Failure: null, IsLate: false }
-        && status.UptimeMs >= (node.Vitals is null ? MeasureMs : ConnectMs) && !SpeedProblems.Stalls(node);
+        && status.UptimeMs >= ConnectMs && !SpeedProblems.Stalls(node);
 
     private static bool IsLossy(PeerLinkVitals? link) =>
         link is { LossySeconds: >= LossySecondsMin } && link.LostSegments >= LossMin * link.SentSegments;
@@ -99,11 +97,9 @@ internal static class LinkProblems
             _ => null,
         };
 
-    /// <summary>
-    /// Earlier releases cannot tell the directions apart, and a repaired link returns one direction at a time.
-    /// </summary>
+    /// <summary>A repaired link returns one direction at a time.</summary>
     private static bool IsProvablyOneWay(NodeReport from, NodeReport to) =>
-        (from.Vitals ?? to.Vitals) is not null && from.LinkTo(to.Id) is not { IsNewlyHeard: true };
+        from.LinkTo(to.Id) is not { IsNewlyHeard: true };
 
     private static Problem Cut(NodeReport first, NodeReport second) =>
         new(ProblemKind.CutLink, $"The link between nodes {first.Id} and {second.Id} is cut.")

@@ -20,10 +20,10 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status)
 
     public IReadOnlyList<Gauge> Gauges { get; init; } = [];
 
-    /// <summary>Null for a release before 0.8.0.</summary>
+    /// <summary>Null if the node did not return its metrics.</summary>
     public NodeVitals? Vitals { get; init; }
 
-    /// <summary>Null for a release before 0.9.0, and in the console's overview.</summary>
+    /// <summary>Null if the node did not return it, and in the console's overview.</summary>
     public NodeExamination? Examination { get; init; }
 
     /// <summary>The node's own cluster map, or null if it has none or was not asked.</summary>
@@ -34,9 +34,6 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status)
 
     /// <summary>Whether the node runs without replicas, and so exchanges no pings with the other nodes.</summary>
     public bool AwaitsAdmission => Status is { Ready: false, Replicas.Count: 0 };
-
-    /// <summary>The recent slow syncs of a node that reports no vitals.</summary>
-    public IReadOnlyList<SlowSyncRecord> SlowSyncs { get; init; } = [];
 
     /// <summary>At least the <see cref="SharedSettings"/>, or null if they are unknown.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }

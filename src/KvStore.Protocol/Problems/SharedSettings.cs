@@ -11,11 +11,7 @@ internal static class SharedSettings
     private const string Balancing = "Balancing and repairs change their goals with the leader of the meta group.";
     private const string Limits = "A client's rate limit depends on the node that it connects to.";
 
-    /// <summary>These settings must be equal only while a release before 0.8.0 runs.</summary>
-    public static readonly string[] ElectionTimeouts =
-        ["ElectionTimeoutMinMilliseconds", "ElectionTimeoutMaxMilliseconds"];
-
-    /// <summary>The other settings, each with the effect of a difference.</summary>
+    /// <summary>The settings, each with the effect of a difference.</summary>
     public static readonly (string Name, string Effect)[] Effects =
     [
         ("Tls", "Some nodes accept connections that others refuse, and users cannot be created."),
@@ -27,5 +23,5 @@ internal static class SharedSettings
         ("SilentNodeSecondsMax", Balancing), ("ShareOperationsPerSecond", Limits), ("ShareBytesPerSecond", Limits),
     ];
 
-    public static IEnumerable<string> Names => Effects.Select(setting => setting.Name).Concat(ElectionTimeouts);
+    public static IEnumerable<string> Names => Effects.Select(setting => setting.Name);
 }

@@ -23,9 +23,6 @@ internal static class SpeedProblems
     /// <summary>The pauses of a starved node last up to about this many times its mean scheduling delay.</summary>
     private const int DelaysPerPause = 4;
 
-    /// <summary>An earlier release has slow syncs if they fill half of this period.</summary>
-    private const ulong RecentUs = 15_000_000;
-
     public static IEnumerable<Problem> Find(ClusterReport cluster, NodeReport node) =>
         ((Problem?[])[Disk(cluster, node), Cpu(cluster, node), Collections(node), Links(node)]).OfType<Problem>()
         .Select(problem => problem with { Nodes = [node.Id] });
@@ -47,8 +44,7 @@ internal static class SpeedProblems
     private static bool HasLongGc(NodeVitals vitals) => vitals is { GcPauseUs: >= GcTotalUs, GcPauseMaxUs: >= GcLongUs }
         && (!IsStarved(vitals) || vitals.GcPauseUs * 2 > vitals.GcWindowUs);
 
-    private static ulong PendingSyncUs(NodeReport node) =>
-        node.Vitals?.PendingSyncUs ?? node.SlowSyncs.FirstOrDefault(period => period.Running)?.LongestUs ?? 0;
+    private static ulong PendingSyncUs(NodeReport node) => node.Vitals?.PendingSyncUs ?? 0;
 
     private static Problem? Disk(ClusterReport cluster, NodeReport node)
     {
@@ -61,7 +57,7 @@ internal static class SpeedProblems
                 Effect = $"It stores no writes, so its groups have one replica less. {Leadership(node)}",
                 Remedy = Remedy, Command = "kvctl slow",
             };
-        if (node.Vitals is not { } vitals) return SlowSyncsOfEarlierRelease(node, Remedy);
+        if (node.Vitals is not { } vitals) return null;
         if ((vitals.SyncUs < SlowSyncUs && vitals.Ailment != NodeAilment.SlowDisk)
             || vitals.SyncUs <= DelaysPerPause * vitals.SchedulingDelayUs
             || (HasLongGc(vitals) && vitals.SyncUs <= 2 * vitals.GcPauseMaxUs))
@@ -72,20 +68,6 @@ internal static class SpeedProblems
                 + ComparedWith(cluster, node, other => other.HasSyncUs ? other.SyncUs : null),
             Effect = $"Writes are slow in the groups that it leads, or that need it for a quorum. {Leadership(node)}",
             Remedy = Remedy, Command = "kvctl slow",
-        };
-    }
-
-    private static Problem? SlowSyncsOfEarlierRelease(NodeReport node, string remedy)
-    {
-        var recent = node.SlowSyncs.Where(period => period.AgeUs < RecentUs).ToList();
-        if (recent.Sum(period => (double)Math.Min(period.PeriodUs, RecentUs - period.AgeUs)) * 2 < RecentUs)
-            return null;
-        return new(ProblemKind.SlowDisk, $"Node {node.Id} is slow to sync its log.")
-        {
-            Evidence = $"Its syncs have recently taken up to {Microseconds(recent.Max(period => period.LongestUs))}. "
-                + $"Release {node.Status!.Version} cannot show whether the disk or a lack of CPU time is the cause.",
-            Effect = $"Writes are slow in the groups that it leads, or that need it for a quorum. {Leadership(node)}",
-            Remedy = $"Check its CPU load. {remedy}", Command = "kvctl slow",
         };
     }
 

@@ -217,27 +217,6 @@ public sealed class ClusterProblemsTests
     }
 
     [Fact]
-    public void Nodes_of_an_earlier_release_are_diagnosed_from_round_trips_and_slow_syncs()
-    {
-        foreach (var id in (ulong[])[1, 2, 3]) _nodes[id] = _nodes[id] with { Vitals = null };
-        _nodes[1].Status!.RoundTripMicroseconds.Remove(2);
-        Assert.Equal("", Diagnose());
-        _nodes[2].Status!.RoundTripMicroseconds.Remove(1);
-        _nodes[3] = _nodes[3] with { SlowSyncs = [new() { Running = true, LongestUs = 9000 * Ms }] };
-        Assert.Equal("cut_link 1 2, hanging_disk 3", Diagnose());
-    }
-
-    [Theory]
-    [InlineData(8, "")]
-    [InlineData(7, "settings_differ, upgrade_unfinished")]
-    public void Election_timeouts_must_be_equal_only_beside_an_earlier_release(uint version, string expected)
-    {
-        (_nodes[1].Status!.NewestClusterVersion, _nodes[1].Status!.Version) = (version, $"0.{version}.0");
-        foreach (var (id, node) in _nodes) node.Vitals!.Settings["ElectionTimeoutMinMilliseconds"] = $"{id}00";
-        Assert.Equal(expected, Diagnose());
-    }
-
-    [Fact]
     public void Released_locks_are_blocked_only_by_a_group_without_a_quorum()
     {
         var awaiting = new Gauge { Name = "kvstore_locks_awaiting_group", Value = 2, Labels = { ["group"] = "1" } };

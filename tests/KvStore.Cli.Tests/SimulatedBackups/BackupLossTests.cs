@@ -86,7 +86,7 @@ public sealed class BackupLossTests
         using var scene = new BackupScene(1);
         scene.Cluster.Call(client => client.Keyspaces.CreateAsync("brief"));
         var old = scene.Cluster.OutdatedMap = Done(scene.Cluster.MapAsync(default));
-        scene.Cluster.NewerClusterVersion = old.ClusterVersion;
+        scene.Cluster.IsSurveyUnanswered = true;
         scene.Cluster.Call(client => client.Keyspaces.DropAsync("brief"));
         var drops = new Backup.Clusters.KeyspaceDrops(scene.Cluster, old);
 

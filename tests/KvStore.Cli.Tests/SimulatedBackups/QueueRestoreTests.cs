@@ -30,11 +30,9 @@ public sealed class QueueRestoreTests : IDisposable
         _scene.Dispose();
     }
 
-    [Scenario(false)]
-    [Scenario(true)]
-    public void A_job_that_a_worker_completes_during_the_restore_does_not_return(bool isOldCluster)
+    [Scenario]
+    public void A_job_that_a_worker_completes_during_the_restore_does_not_return()
     {
-        _cluster.ClusterVersion = isOldCluster ? 8 : null;
         _cluster.AfterCreating = () => _cluster.Call(async client =>
         {
             if (await client.GetAsync(Started) is null) return;
@@ -48,11 +46,9 @@ public sealed class QueueRestoreTests : IDisposable
         Assert.Equal(_payloads.Where(payload => payload != "saved 9"), jobs.Select(job => job.ValueText));
     }
 
-    [Scenario(false)]
-    [Scenario(true)]
-    public void New_and_saved_jobs_both_survive_a_restore(bool isOldCluster)
+    [Scenario]
+    public void New_and_saved_jobs_both_survive_a_restore()
     {
-        _cluster.ClusterVersion = isOldCluster ? 8 : null;
         EnqueueBeforeFirstWrite("new", "saved 2");
 
         Restore();
@@ -61,15 +57,13 @@ public sealed class QueueRestoreTests : IDisposable
         AssertQueue();
     }
 
-    [Scenario(false)]
-    [Scenario(true)]
-    public void A_resumed_restore_adds_no_job_twice(bool isOldCluster)
+    [Scenario]
+    public void A_resumed_restore_adds_no_job_twice()
     {
-        _cluster.ClusterVersion = isOldCluster ? 8 : null;
         EnqueueBeforeFirstWrite("new");
 
         // With recorded progress, the third run has only a few jobs left.
-        foreach (var steps in (int[])[3, 14, isOldCluster ? 18 : 5])
+        foreach (var steps in (int[])[3, 14, 5])
         {
             _scene.Life.FailAfter(steps, new IOException("killed"));
             Assert.Throws<IOException>(Restore);
@@ -79,22 +73,6 @@ public sealed class QueueRestoreTests : IDisposable
         Restore();
 
         AssertQueue();
-    }
-
-    [Scenario]
-    public void A_resumed_restore_finishes_raising_the_version_of_a_job()
-    {
-        _cluster.ClusterVersion = 8;
-        _cluster.BeforeRaisingVersion = version =>
-        {
-            if (version == 2) throw new IOException("killed");
-        };
-        Assert.Throws<IOException>(Restore);
-        _cluster.BeforeRaisingVersion = null;
-
-        Restore();
-
-        Assert.Equal(3UL, _cluster.Entries("default").Single(job => job.KeyText == Started).Version);
     }
 
     private void AssertQueue()

@@ -32,11 +32,9 @@ public sealed class RestoreConflictTests : IDisposable
         _scene.Dispose();
     }
 
-    [Scenario(false)]
-    [Scenario(true)]
-    public void A_restore_finishes_without_the_record_whose_unique_value_a_client_has_taken(bool isOldCluster)
+    [Scenario]
+    public void A_restore_finishes_without_the_record_whose_unique_value_a_client_has_taken()
     {
-        _cluster.ClusterVersion = isOldCluster ? 8 : null;
         BeforeFirstLoad(() => Put("users/new", "4@x"));
 
         RestoreWithConflicts("'users/04' in keyspace 'default' is not restored");
@@ -46,23 +44,21 @@ public sealed class RestoreConflictTests : IDisposable
         Assert.All(Entries.SkipLast(1), entry => Assert.Equal(7UL, entry.Version));
     }
 
-    [Scenario(false)]
-    [Scenario(true)]
-    public void A_repeated_restore_keeps_the_writes_of_clients_and_reports_the_same_conflicts(bool isOldCluster)
+    [Scenario]
+    public void A_repeated_restore_keeps_the_writes_of_clients_and_reports_the_same_conflicts()
     {
-        // Only the loads of an old cluster can be interrupted within a batch.
-        _cluster.ClusterVersion = 8;
-        _scene.Life.FailAfter(3, new IOException("killed"));
+        BeforeFirstLoad(() =>
+        {
+            Put("users/05", "created before its restore");
+            Put("users/new", "8@x");
+        });
+        _cluster.AfterCreating = () =>
+        {
+            if (Entries.Exists(entry => entry.KeyText == "users/01")) throw new IOException("killed");
+        };
         Assert.Throws<IOException>(Restore);
-        _scene.Life.Revive();
-        Assert.Equal(3, Entries.Count);
+        _cluster.AfterCreating = null;
         Put("users/01", "changed after its restore");
-        Put("users/05", "created before its restore");
-        Put("users/new", "8@x");
-        if (!isOldCluster) _cluster.ClusterVersion = null;
-        _scene.Life.FailAfter(3, new IOException("killed"));
-        Assert.Throws<IOException>(Restore);
-        _scene.Life.Revive();
         _scene.Told.Clear();
 
         RestoreWithConflicts("'users/05' in keyspace 'default' keeps the value", "'users/08'");
@@ -95,17 +91,6 @@ public sealed class RestoreConflictTests : IDisposable
 
         KvTransactionResult Commit(params KvOperation[] operations) => _cluster.Connection.Run(
             () => _cluster.Connection.Client.Transaction().Then(operations).CommitAsync().AsTask());
-    }
-
-    [Scenario]
-    public void A_restore_into_an_old_cluster_reports_a_key_that_it_has_overwritten()
-    {
-        _cluster.ClusterVersion = 8;
-        BeforeFirstLoad(() => _cluster.Call(async client => await client.PutAsync("users/06", "{}")));
-
-        RestoreWithConflicts("'users/06' in keyspace 'default' was created by a client at revision");
-
-        AssertContent();
     }
 
     private List<KvEntry> Entries =>

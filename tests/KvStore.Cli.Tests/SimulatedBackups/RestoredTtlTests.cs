@@ -47,12 +47,10 @@ public sealed class RestoredTtlTests
         AssertRestoredWithLease(scene, at: null, "first");
     }
 
-    [Scenario(2)]
-    [Scenario(3)]
-    public void A_full_backup_keeps_a_key_that_moved_to_another_lease_before_the_old_one_was_revoked(int version)
+    [Scenario]
+    public void A_full_backup_keeps_a_key_that_moved_to_another_lease_before_the_old_one_was_revoked()
     {
         using var scene = new BackupScene(1);
-        scene.Cluster.ClusterVersion = version;
         var old = PutWithNewLease("first");
         scene.Cluster.BeforeListingLeases = () =>
         {

@@ -104,36 +104,6 @@ public sealed class SnapshotBackupTests
     }
 
     [Scenario]
-    public void Below_cluster_version_3_each_range_has_its_own_snapshot()
-    {
-        using var scene = NewScene();
-        scene.Cluster.ClusterVersion = 2;
-        scene.Options = scene.Options with
-        {
-            FullBackup = scene.Options.FullBackup with { Progress = new Once(() => Overwrite(scene, "second")) },
-        };
-        Assert.Null(Done(scene.CreateAsync(scene.Cluster)).Manifest.Snapshot);
-        Assert.Equal(["first", "second"], Restore(scene));
-    }
-
-    [Scenario]
-    public void An_upgrade_during_the_backup_fails_it_and_the_next_run_reads_one_snapshot_despite_a_stale_map()
-    {
-        using var scene = NewScene();
-        scene.Cluster.ClusterVersion = 2;
-        var upgrade = new Once(() =>
-        {
-            scene.Cluster.NewerClusterVersion = 3;
-            Overwrite(scene, "second");
-        });
-        scene.Options = scene.Options with { FullBackup = scene.Options.FullBackup with { Progress = upgrade } };
-        var error = Assert.Throws<KvBackupException>(() => Done(scene.CreateAsync(scene.Cluster)));
-        Assert.Contains("upgraded to version 3", error.Message, StringComparison.Ordinal);
-        Assert.NotNull(Done(scene.CreateAsync(scene.Cluster)).Manifest.Snapshot);
-        Assert.Equal(["second", "second"], Restore(scene));
-    }
-
-    [Scenario]
     public void A_backup_has_the_keyspaces_that_the_map_of_a_lagging_node_lacks()
     {
         using var scene = NewScene();

@@ -32,8 +32,8 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     /// <summary>The cluster version that all nodes report instead of the true one.</summary>
     public int? ClusterVersion { get; set; }
 
-    /// <summary>A higher version than <see cref="ClusterVersion"/>, which other nodes report.</summary>
-    public int? NewerClusterVersion { get; set; }
+    /// <summary>Whether the other nodes fail to answer a survey of their maps.</summary>
+    public bool IsSurveyUnanswered { get; set; }
 
     /// <summary>Changes the map that kvctl receives, but not the maps of the other nodes that it surveys.</summary>
     public Func<KvClusterMap, KvClusterMap> EditMap { get; set; } = static map => map;
@@ -57,9 +57,6 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
 
     /// <summary>Runs before each change of the cluster's role.</summary>
     public Action? BeforeSettingRole { get; set; }
-
-    /// <summary>Receives the version that a restore expects a job to have.</summary>
-    public Action<ulong>? BeforeRaisingVersion { get; set; }
 
     public List<KvRangePlace> Ranges => [.. connection.Run(() => _real.MapAsync(default)).Ranges];
 
@@ -94,9 +91,8 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     private KvClusterMap Edit(KvClusterMap map) =>
         EditMap(map with { ClusterVersion = ClusterVersion ?? map.ClusterVersion });
 
-    public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken token) =>
-        (NewerClusterVersion ?? ClusterVersion) is { } version ? Task.FromResult(new KvVersionSurvey(version, true))
-            : Read(() => _real.SurveyVersionAsync(map, token));
+    public Task<KvClusterMap> NewestMapAsync(KvClusterMap known, CancellationToken token) =>
+        IsSurveyUnanswered ? Task.FromResult(known) : Read(() => _real.NewestMapAsync(known, token));
 
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken token) => ReadAll(() => _real.ReadRangeAsync(range, revision, start, token));
@@ -145,16 +141,6 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     public Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken token) => Step(() => _real.PutAsync(keyspace, key, value, options, token));
 
-    public Task<bool> TryCreateAsync(string keyspace, KvBytes key, KvBytes value, KvFence? fence,
-        CancellationToken token)
-    {
-        var isMarker = keyspace == "system";
-        if (isMarker) return Step(() => _real.TryCreateAsync(keyspace, key, value, fence, token));
-
-        BeforeLoading?.Invoke();
-        return Observe(Step(() => _real.TryCreateAsync(keyspace, key, value, fence, token)));
-    }
-
     public Task<ulong> RevisionAsync(string keyspace, KvBytes key, CancellationToken token) =>
         Read(() => _real.RevisionAsync(keyspace, key, token));
 
@@ -169,13 +155,6 @@ internal sealed class SteppedCluster(VirtualConnection connection, KvctlLife lif
     {
         BeforeLoading?.Invoke();
         return Observe(Step(() => _real.TryCreateAllAsync(keyspace, entries, lease, progress, fence, token)));
-    }
-
-    public Task<bool> TryRaiseVersionAsync(string keyspace, KvBytes key, KvBytes value, ulong version,
-        CancellationToken token)
-    {
-        BeforeRaisingVersion?.Invoke(version);
-        return Step(() => _real.TryRaiseVersionAsync(keyspace, key, value, version, token));
     }
 
     public Task RaiseAsync(string keyspace, KvBytes key, long minimum, KvFence? fence, CancellationToken token) =>

@@ -5,23 +5,18 @@ using TransactionRequest = KvStore.Protocol.V1.TransactionRequest;
 
 namespace KvStore.Client.Tests.CrossRange;
 
-/// <summary>
-/// Tests atomic updates. Most tests run on the session and unary transports, and also with a client that sees cluster
-/// version 4 and therefore uses the SDK's fallback for older clusters.
-/// </summary>
 public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
 {
     private const string First = "00000000000000000001", Second = "00000000000000000002";
     private readonly RecordedCalls _calls = new();
 
-    public static TheoryData<uint, KvTransport> Modes =>
-        new() { { 5, KvTransport.Session }, { 5, KvTransport.Unary }, { 4, KvTransport.Session } };
+    public static TheoryData<KvTransport> Transports => new() { KvTransport.Session, KvTransport.Unary };
 
     [Theory]
-    [MemberData(nameof(Modes))]
-    public async Task Each_update_works_in_a_prefix_view(uint version, KvTransport transport)
+    [MemberData(nameof(Transports))]
+    public async Task Each_update_works_in_a_prefix_view(KvTransport transport)
     {
-        await using var root = Connect(version, transport);
+        await using var root = Connect(_calls, transport);
         var client = root.WithPrefix("a/");
         var added = await client.UpdateAsync("n", KvUpdate.Increment(9));
         Assert.Equal(new KvUpdateResult("n", "9", 9, Changed: true) { Revision = added.Revision }, added);
@@ -35,10 +30,10 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Theory]
-    [MemberData(nameof(Modes))]
-    public async Task A_refusal_has_its_reason_and_changes_nothing(uint version, KvTransport transport)
+    [MemberData(nameof(Transports))]
+    public async Task A_refusal_has_its_reason_and_changes_nothing(KvTransport transport)
     {
-        await using var client = Connect(version, transport);
+        await using var client = Connect(_calls, transport);
         await StoreAsync("3", "h", $"o{First}");
         await StoreAsync("text", "u");
         (string Key, KvUpdate Update, KvErrorReason Reason)[] cases =
@@ -65,10 +60,10 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Theory]
-    [MemberData(nameof(Modes))]
-    public async Task Integer_conditions_select_the_branch(uint version, KvTransport transport)
+    [MemberData(nameof(Transports))]
+    public async Task Integer_conditions_select_the_branch(KvTransport transport)
     {
-        await using var client = Connect(version, transport);
+        await using var client = Connect(_calls, transport);
         await StoreAsync("9", "a/stock");
         await StoreAsync("text", "a/text");
         var result = await client.Transaction().When(KvCompare.IntegerValue("a/stock").AtLeast(10))
@@ -84,10 +79,10 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Theory]
-    [MemberData(nameof(Modes))]
-    public async Task An_update_keeps_the_lease_and_the_TTL_and_obeys_a_fence(uint version, KvTransport transport)
+    [MemberData(nameof(Transports))]
+    public async Task An_update_keeps_the_lease_and_the_TTL_and_obeys_a_fence(KvTransport transport)
     {
-        await using var client = Connect(version, transport);
+        await using var client = Connect(_calls, transport);
         var held = await Client.Locks.AcquireAsync("updates", new KvLockOptions { TimeToLive = Hour });
         var lease = await Client.Leases.GrantUnattendedAsync(Hour);
         await StoreAsync("1", "a/plain");
@@ -109,11 +104,10 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Theory]
-    [MemberData(nameof(Modes))]
-    public async Task Concurrent_transactions_neither_oversell_nor_leave_gaps_nor_conflict(uint version,
-        KvTransport transport)
+    [MemberData(nameof(Transports))]
+    public async Task Concurrent_transactions_neither_oversell_nor_leave_gaps_nor_conflict(KvTransport transport)
     {
-        await using var client = Connect(version, transport);
+        await using var client = Connect(_calls, transport);
         await StoreAsync("5", "h/stock");
         var errors = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Record.ExceptionAsync(() =>
             client.RunAsync(async tx =>
@@ -161,12 +155,10 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("", await StoredAsync());
     }
 
-    [Theory]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task Writes_of_numbered_keys_keep_the_order_of_the_body(uint version)
+    [Fact]
+    public async Task Writes_of_numbered_keys_keep_the_order_of_the_body()
     {
-        await using var root = Connect(version, KvTransport.Session);
+        await using var root = Connect(_calls, KvTransport.Session);
         var (client, append) = (root.WithPrefix("a/"), KvUpdate.NumberedPut("e/", "1"));
         await StoreAsync("old", $"a/e/{First}");
         await client.RunAsync(async tx =>
@@ -212,26 +204,12 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
-    public async Task An_update_is_one_call_and_is_not_sent_below_its_cluster_version()
+    public async Task An_update_is_one_call()
     {
-        await using var client = Connect(4, KvTransport.Unary);
+        await using var client = Connect(_calls, KvTransport.Unary);
+        await client.Transaction().Then(KvOperation.Nested([], [KvOperation.Increment("h")], [])).CommitAsync();
         await client.UpdateAsync("u", KvUpdate.NumberedPut("a", "x"));
-        Assert.DoesNotContain(_calls.Of<TransactionRequest>(),
-            call => call.Request.ToString().Contains("update", StringComparison.Ordinal));
-        var nested = client.Transaction().Then(KvOperation.Nested([], [KvOperation.Increment("h")], []));
-        var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(async () => await nested.CommitAsync());
-        Assert.Equal(KvErrorReason.ClusterVersionTooLow, refusal.Reason);
-
-        _calls.ClusterVersion = null;
-        await nested.CommitAsync();
-        await client.UpdateAsync("u", KvUpdate.NumberedPut("a", "y"));
-        Assert.Equal(3, _calls.Of<TransactionRequest>().Count());
-        Assert.Equal($"a{First}=x a{Second}=y h=1 u=2", await StoredAsync());
-    }
-
-    private KvClient Connect(uint version, KvTransport transport)
-    {
-        _calls.ClusterVersion = version;
-        return Connect(_calls, transport);
+        Assert.Equal(2, _calls.Of<TransactionRequest>().Count());
+        Assert.Equal($"a{First}=x h=1 u=1", await StoredAsync());
     }
 }

@@ -1,110 +1,83 @@
 using KvStore.Client.Indexes;
-using KvStore.Client.Locks;
-using KvStore.Client.Recipes;
-using KvStore.Client.Transactions;
+using KvStore.Client.Internal.Routing;
+using KvStore.Protocol.V1;
+using KvStore.StateMachine.Placement;
+using Microsoft.Extensions.Time.Testing;
 
 namespace KvStore.Client.Tests.CrossRange;
 
 /// <summary>
-/// Tests the SDK's check of the cluster version. The client sees version 2, but the node would accept all of these
-/// calls, so any refusal comes from the client.
+/// Tests the SDK's check of the cluster version. The client sees an old version, but the node would accept all calls,
+/// so any refusal comes from the client.
 /// </summary>
 public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
 {
-    private readonly RecordedCalls _calls = new() { ClusterVersion = 2 };
+    private readonly RecordedCalls _calls = new() { ClusterVersion = VersionCheck.Oldest - 1 };
 
     [Fact]
-    public async Task The_new_calls_are_refused_until_the_cluster_is_upgraded()
+    public void The_client_serves_the_version_of_the_previous_release() =>
+        Assert.Equal(ClusterVersions.Newest - 1, VersionCheck.Oldest);
+
+    [Theory]
+    [InlineData("put")]
+    [InlineData("scan")]
+    [InlineData("run")]
+    [InlineData("watch")]
+    [InlineData("index")]
+    public async Task A_call_is_not_sent_to_an_old_cluster_and_its_error_names_the_remedy(string kind)
     {
-        await using var client = Connect(_calls);
-        var nested = KvOperation.Nested([KvCompare.UnchangedSince("a", 1)], [], []);
-        Func<Task>[] calls =
-        [
-            async () => await client.Transaction().AcrossRanges().Then(KvOperation.Put("a", "1")).CommitAsync(),
-            async () => await client.Transaction().Then(KvOperation.Put("a", "1")).Else(nested).CommitAsync(),
-            () => client.RunAsync(async tx => await tx.IncrementAsync("a")),
-            () => client.SnapshotAsync(),
-            () => client.Indexes.CreateAsync(new("folded/", "name", new KvIndexField("/name") { IsFolded = true })),
-            () => client.Indexes.CreateAsync(new("t/", "name", KvIndexField.Tenant(), new KvIndexField("/name"))),
-        ];
-        foreach (var call in calls)
+        var time = new FakeTimeProvider();
+        var options = new KvClientOptions { TimeProvider = time, Transport = KvTransport.Unary };
+        await using var client = new KvClient([Node.Endpoint], options,
+            address => new InterceptedChannel(address, _calls));
+
+        var call = CallAsync(client, kind);
+        await Patiently.UntilAsync(() =>
         {
-            var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(call);
-            Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
-            Assert.Equal((KvOutcome.NotApplied, KvErrorReason.ClusterVersionTooLow), (refusal.Outcome, refusal.Reason));
-        }
-        Assert.Equal("", await StoredAsync());
-        _calls.ClusterVersion = null;
-        foreach (var call in calls) await call();
-        Assert.Equal("a=2", await StoredAsync());
+            // The deadline must not pass before the client has seen a map twice.
+            time.Advance(TimeSpan.FromMilliseconds(_calls.Count < 2 ? 1 : 500));
+            return call.IsCompleted;
+        }, "the call has ended");
+
+        var refusal = await Assert.ThrowsAsync<KvUnavailableException>(() => call);
+        Assert.Equal((KvOutcome.NotApplied, KvErrorReason.ClusterVersionTooLow), (refusal.Outcome, refusal.Reason));
+        Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
+        Assert.All(_calls.Of<object>(), each => Assert.IsType<GetMapRequest>(each.Request));
     }
 
     [Theory]
-    [InlineData("second", false, null)]
-    [InlineData(null, true, null)]
-    [InlineData(null, false, "https://issuer.invalid/document")]
-    public async Task An_issuer_is_refused_if_older_nodes_would_ignore_a_setting(string? audience,
-        bool acceptsClientId, string? discoveryUrl)
+    [InlineData("put")]
+    [InlineData("index")]
+    public async Task A_waiting_call_succeeds_once_the_version_is_raised(string kind)
     {
-        _calls.ClusterVersion = 6;
         await using var client = Connect(_calls);
+        var call = CallAsync(client, kind);
+        await Patiently.UntilAsync(() => _calls.Count >= 2, "the client has seen the old version");
+        Assert.False(call.IsCompleted);
 
-        var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(() => client.Users.Issuers.TrustAsync(
-            new()
-            {
-                Name = "sso", Audience = "first", OtherAudiences = audience is null ? [] : [audience],
-                AcceptsClientId = acceptsClientId, DiscoveryUrl = discoveryUrl,
-            }));
+        _calls.ClusterVersion = VersionCheck.Oldest;
 
-        Assert.Equal(KvErrorReason.ClusterVersionTooLow, refusal.Reason);
+        await call;
     }
 
     [Fact]
-    public async Task A_cron_job_that_matches_either_day_is_refused_at_version_7()
+    public async Task An_old_cluster_can_be_shown_and_upgraded()
     {
-        _calls.ClusterVersion = 7;
         await using var client = Connect(_calls);
 
-        var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(() => new KvScheduler(client, "s")
-            .ScheduleAsync("a", KvSchedule.Cron("0 0 1 * 5") with { DayMatch = KvDayMatch.Either }));
-
-        Assert.Equal((KvErrorReason.ClusterVersionTooLow, ""), (refusal.Reason, await StoredAsync()));
+        Assert.Equal((int)VersionCheck.Oldest - 1, (await client.Cluster.MapAsync()).ClusterVersion);
+        Assert.True((await client.Cluster.StatusOfAnyNodeAsync()).Ready);
+        Assert.NotEmpty(await client.Cluster.ListRangesAsync());
+        Assert.NotEmpty(await client.Keyspaces.ListStaleAsync());
+        Assert.Equal((int)ClusterVersions.Newest, await client.Cluster.UpgradeAsync());
     }
 
-    [Fact]
-    public async Task Job_ids_and_own_locks_are_refused_at_version_6()
+    private static Task CallAsync(KvClient client, string kind) => kind switch
     {
-        _calls.ClusterVersion = 6;
-        await using var client = Connect(_calls);
-        var queue = new KvWorkQueue(client, "ids");
-        Func<Task>[] calls =
-        [
-            () => queue.TryEnqueueAsync("a", "job"), () => client.RunAsync(tx => queue.TryEnqueueInAsync(tx, "a", "")),
-            () => client.Keyspaces.CreateAsync("owning", new() { OwnLocks = true }),
-        ];
-        foreach (var call in calls)
-            Assert.Equal(KvErrorReason.ClusterVersionTooLow,
-                (await Assert.ThrowsAsync<KvPreconditionFailedException>(call)).Reason);
-        Assert.Equal("", await StoredAsync());
-    }
-
-    [Fact]
-    public async Task The_effects_of_a_job_must_be_colocated_until_the_cluster_is_upgraded()
-    {
-        await using var client = Connect(_calls, KvTransport.Unary);
-        var queue = new KvWorkQueue(client, "versions");
-        var options = new KvLockOptions { TimeToLive = Hour };
-        await queue.EnqueueAsync("first");
-        await queue.EnqueueAsync("second");
-        await (await queue.TakeAsync(options)).CompleteAsync([KvOperation.Put("queue/versions/done", "1")]);
-        Assert.Equal([false],
-            _calls.Of<Protocol.V1.TransactionRequest>().Select(call => call.Request.AcrossRanges).Distinct());
-        var job = await queue.TakeAsync(options);
-        KvOperation[] anywhere = [KvOperation.Put("a", "1"), KvOperation.Put("u", "1")];
-        await Assert.ThrowsAsync<KvNotColocatedException>(() => job.CompleteAsync(anywhere));
-        _calls.ClusterVersion = null;
-        await job.CompleteAsync(anywhere);
-        await Assert.ThrowsAsync<KvFencedException>(() => job.CompleteAsync([KvOperation.Put("a", "2")]));
-        Assert.Equal("a=1 queue/versions/done=1 queue/versions/sequence=2 u=1", await StoredAsync());
-    }
+        "put" => client.PutAsync("a", "1").AsTask(),
+        "scan" => client.CountAsync(KvRange.All),
+        "run" => client.RunAsync(async tx => await tx.IncrementAsync("a")),
+        "watch" => client.WatchAsync("a").FirstAsync().AsTask(),
+        _ => client.Indexes.CreateAsync(new("t/", "name", KvIndexField.Tenant(), new KvIndexField("/name"))),
+    };
 }

@@ -43,22 +43,19 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("a=65 u=64", await StoredAsync());
     }
 
-    [Theory]
-    [InlineData(4u, 1, 0)]
-    [InlineData(3u, 2, 4)]
-    public async Task A_blind_increment_neither_reads_nor_conflicts_from_cluster_version_4(uint version, int attempts,
-        int gets)
+    [Fact]
+    public async Task A_blind_increment_neither_reads_nor_conflicts()
     {
-        var calls = new RecordedCalls { ClusterVersion = version };
+        var calls = new RecordedCalls();
         await using var client = Connect(calls, KvTransport.Unary);
-        Assert.Equal(attempts, await client.WithPrefix("a/").RunAsync(async tx =>
+        Assert.Equal(1, await client.WithPrefix("a/").RunAsync(async tx =>
         {
             await tx.AddAsync("1", 5);
             await tx.AddAsync("2", -5);
             if (tx.Attempt == 1) await Client.IncrementAsync("a/1", 10);
             return tx.Attempt;
         }, new KvRunOptions { MaxAttempts = 2 }));
-        Assert.InRange(calls.Of<Protocol.V1.GetRequest>().Count(), gets, 2 * gets);
+        Assert.Empty(calls.Of<Protocol.V1.GetRequest>());
         Assert.Equal("a/1=15 a/2=-5", await StoredAsync());
     }
 

@@ -77,15 +77,6 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("a=11", await StoredAsync());
     }
 
-    [Fact]
-    public async Task No_commit_names_a_turn_below_cluster_version_4()
-    {
-        var calls = new RecordedCalls { ClusterVersion = 3 };
-        await using var client = ConnectWith(calls, KvTransport.Unary);
-        await LoseConflictAsync(client);
-        Assert.Equal([0UL, 0UL], calls.Of<V1.TransactionRequest>().Select(call => call.Request.Turn));
-    }
-
     /// <summary>
     /// Makes the leader report the key "a" as contended. Queues 30 requests for a turn, and writes the value 7 in each
     /// granted turn until a get reports the contention.

@@ -16,8 +16,6 @@ internal sealed class DistantNode : Interceptor
 
     public bool IsLagging { get; set; }
 
-    public bool RunsEarlierRelease { get; set; }
-
     /// <summary>The responses to probes are held back until this task is complete.</summary>
     public Task ProbesWaitFor { get; set; } = Task.CompletedTask;
 
@@ -51,7 +49,7 @@ internal sealed class DistantNode : Interceptor
             var response = await call.ResponseAsync;
             await ProbesWaitFor;
             if (IsLagging) (response as ProbeResponse)!.CurrentGroups.Clear();
-            return RunsEarlierRelease ? throw new RpcException(new Status(StatusCode.Unimplemented, "")) : response;
+            return response;
         }
     }
 

@@ -13,14 +13,11 @@ public sealed class ErrorReasonTests(SingleNode node) : SharedNode(node)
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(7654);
 
     [Fact]
-    public async Task A_refusal_has_its_reason_and_the_text_of_a_current_node_is_ignored()
+    public async Task A_refusal_has_its_reason()
     {
         var twice = await Assert.ThrowsAsync<KvInvalidArgumentException>(async () =>
             await Client.Transaction().Then(KvOperation.Put("a", "1"), KvOperation.Put("a", "2")).CommitAsync());
         Assert.Equal(KvErrorReason.DuplicateKey, twice.Reason);
-
-        var quoted = Errors.ToProto(new NodeError(NodeErrorCode.InvalidArgument, $"'{twice.Message}' is too long"));
-        Assert.Equal(KvErrorReason.None, Failure.From(quoted).Reason);
     }
 
     [Fact]
@@ -33,22 +30,6 @@ public sealed class ErrorReasonTests(SingleNode node) : SharedNode(node)
         Assert.Equal(Members<ErrorReason>().Skip(2), Members<KvErrorReason>().Skip(1));
         Assert.Equal(KvErrorReason.None, Failure.From(new Error { Reason = (ErrorReason)999 }).Reason);
     }
-
-    [Theory]
-    [InlineData(NodeErrorCode.ResourceExhausted, "the disk of node 1 is nearly full: writes", KvErrorReason.DiskFull)]
-    [InlineData(NodeErrorCode.FailedPrecondition, "user ann already exists", KvErrorReason.AlreadyExists)]
-    [InlineData(NodeErrorCode.Unavailable, "the node is stopping", KvErrorReason.Stopping)]
-    [InlineData(NodeErrorCode.NotFound, "there is no keyspace 'x is full'", KvErrorReason.None)]
-    public void The_reason_of_an_earlier_release_is_derived_from_its_text(NodeErrorCode code, string text,
-        KvErrorReason reason)
-    {
-        var relayed = Errors.FromProto(new Error { Code = (ErrorCode)code, Message = text });
-        Assert.Equal(reason, Failure.From(Errors.ToProto(relayed)).Reason);
-    }
-
-    [Fact]
-    public void A_wiped_node_of_an_earlier_release_is_recognized() => Assert.Equal(KvErrorReason.NodeWiped,
-        KvNodeStatus.From(new() { NotReadyReason = "node 3 was wiped: kvctl node replace 3" }).NotReadyCause);
 
     /// <summary>
     /// FutureRevision is the only special case. Its exception is transient because the revision may be reached later,

@@ -57,7 +57,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         _links[2].IsLagging = true;
         await UntilReadsGoToAsync(1);
 
-        _links[2].RunsEarlierRelease = true;
+        _links[2].IsLagging = false;
         await UntilReadsGoToAsync(2);
 
         await _nodes.EndAsync(3);

@@ -151,7 +151,7 @@ internal sealed class ModelCluster() : ChannelBase(Address)
 
     private ClusterMap Map() => Locked(() => new ClusterMap
     {
-        ClusterId = "model", Revision = _lastId,
+        ClusterId = "model", ClusterVersion = 9, Revision = _lastId,
         Nodes = { new NodeDescriptor { NodeId = 1, ClientAddress = Address } },
         Groups = { new GroupDescriptor { GroupId = 1, LeaderNode = 1, Term = 1 } },
         Ranges =

@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Client.History;
 using KvStore.Client.Locks;
 using KvStore.Simulation.World;
 
@@ -49,7 +48,7 @@ internal sealed class LockScopeRun(ulong seed, ReplicatedCluster cluster)
             await using var held = await informed.Locks.AcquireAsync(Name, Long);
 
             var (rival, described) = (uninformed.Locks.TryAcquireAsync(Name), uninformed.Locks.DescribeAsync(Name));
-            var map = KvVersionSurvey.CurrentMapAsync(uninformed);
+            var map = uninformed.Cluster.CurrentMapAsync();
             await time.PassAsync(_random.Next(2000) / 1e3);
             world.Network.Heal();
 

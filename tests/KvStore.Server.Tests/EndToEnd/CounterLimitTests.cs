@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Grpc.Net.Client;
-using KvStore.Client;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Backups;
 using KvStore.Storage.Engine;
@@ -17,9 +16,11 @@ public sealed class CounterLimitTests(SingleNode node) : IClassFixture<SingleNod
     [InlineData(0, (1L << 43) - 1)]
     public async Task Start_above_leaves_room_for_revisions_and_lease_ids(long number, long leaseNumber)
     {
-        await using var client = await node.ConnectAsync();
-        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(
-            () => client.Cluster.StartAboveAsync((ulong)number, (ulong)leaseNumber));
+        using var channel = GrpcChannel.ForAddress(node.Endpoint);
+        var request = new Protocol.V1.StartAboveRequest { Number = (ulong)number, LeaseNumber = (ulong)leaseNumber };
+        var refusal = await Assert.ThrowsAsync<RpcException>(
+            async () => await new Protocol.V1.Backup.BackupClient(channel).StartAboveAsync(request));
+        Assert.Equal(StatusCode.InvalidArgument, refusal.StatusCode);
         Assert.Contains(Reason, refusal.Message, StringComparison.Ordinal);
     }
 

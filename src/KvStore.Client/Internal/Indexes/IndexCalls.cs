@@ -6,7 +6,6 @@ using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 using IndexesClient = KvStore.Protocol.V1.Indexes.IndexesClient;
 
@@ -78,17 +77,9 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     public async Task<IReadOnlyList<KvIndexStatus>> ListAsync(KvBytes prefix, CancellationToken cancellationToken)
     {
         var request = new ListIndexesRequest { Keyspace = keyspace.Name, Prefix = Stored(prefix) };
-        try
-        {
-            var list = await ReadAsync("list", request.Prefix, (node, call) => node.ListAsync(request, call),
-                cancellationToken).ConfigureAwait(false);
-            return [.. list.Indexes.Select(StatusOf)];
-        }
-        catch (KvPreconditionFailedException e) when (e.Reason == KvErrorReason.ClusterVersionTooLow)
-        {
-            // A cluster with a node of an earlier release has no indexes.
-            return [];
-        }
+        var list = await ReadAsync("list", request.Prefix, (node, call) => node.ListAsync(request, call),
+            cancellationToken).ConfigureAwait(false);
+        return [.. list.Indexes.Select(StatusOf)];
     }
 
     public Task<KvPage<KvEntry>> QueryAsync(KvBytes prefix, string name, KvIndexQuery? query,
@@ -146,12 +137,6 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(index);
-        if (index.IsPerTenant)
-            await keyspace.Client.RequireAsync(ClusterFeature.TenantIndexes, _timeout, cancellationToken)
-                .ConfigureAwait(false);
-        if (index.Fields.Any(field => field.IsFolded || field.IsRequired))
-            await keyspace.Client.RequireAsync(ClusterFeature.FieldOptions, _timeout, cancellationToken)
-                .ConfigureAwait(false);
         request.Definition = index.WithPrefix(Stored(index.Prefix).Memory).ToWire(keyspace.Name);
         request.Definition.Enforced = index.IsEnforced;
         var status = await ChangeAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
@@ -332,23 +317,10 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     private Task<T> ReadAsync<T>(string operation, ByteString key, Call<T> send, CancellationToken cancellationToken,
         TimeSpan? attemptMax = null) =>
         _calls.CallForKeyAsync($"index.{operation}", keyspace.Name, key.Memory, _timeout,
-            (invoker, options) => SendAsync(send, invoker, options), cancellationToken, attemptMax);
+            (invoker, options) => send(new IndexesClient(invoker), options).ResponseAsync, cancellationToken,
+            attemptMax);
 
     private Task<T> ChangeAsync<T>(string operation, Call<T> send, CancellationToken cancellationToken) =>
         _calls.CallAsync($"index.{operation}", $"index.{operation}", group: 0, _timeout,
-            (invoker, options) => SendAsync(send, invoker, options), cancellationToken);
-
-    private static async Task<T> SendAsync<T>(Call<T> send, CallInvoker invoker, CallOptions options)
-    {
-        try
-        {
-            return await send(new IndexesClient(invoker), options).ResponseAsync.ConfigureAwait(false);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new KvPreconditionFailedException(
-                "The node runs an earlier release, which has no indexes. Upgrade all nodes, and then run "
-                + "'kvctl cluster upgrade'.", KvOutcome.NotApplied, e) { Reason = KvErrorReason.ClusterVersionTooLow };
-        }
-    }
+            (invoker, options) => send(new IndexesClient(invoker), options).ResponseAsync, cancellationToken);
 }

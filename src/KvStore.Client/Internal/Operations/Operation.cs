@@ -6,7 +6,6 @@ using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Wire;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Operations;
 
@@ -55,10 +54,6 @@ internal sealed class Operation
     public ulong KeyVersion;
     public ulong TtlMilliseconds;
     public bool KeepsTtl;
-    /// <summary>Whether the write, or any put of the transaction, sets or keeps a TTL.</summary>
-    public bool UsesTtl;
-    /// <summary>A feature that the write needs, and that the caller could not check without a cluster map.</summary>
-    public ClusterFeature? Feature;
     /// <summary>Whether the operation takes its place in the <see cref="KeyOrder"/>.</summary>
     public bool IsOrdered;
     /// <summary>Whether the operation is a transaction whose result can contain a stored value of any size.</summary>
@@ -336,8 +331,6 @@ internal sealed class Operation
         KeyVersion = 0;
         TtlMilliseconds = 0;
         KeepsTtl = false;
-        UsesTtl = false;
-        Feature = null;
         IsOrdered = false;
         MayReturnValue = false;
         IsOfTransaction = false;

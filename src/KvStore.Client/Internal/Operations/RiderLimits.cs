@@ -34,8 +34,7 @@ internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads, int
         var isCompatible = isRead
             ? takesReads && !next.IsOfTransaction
                 && (_lastRidingWrite ?? first) is { Kind: OperationKind.Put, Value.Length: <= ReadValueBytesMax }
-            : next.Kind == first.Kind && next.FenceToken == first.FenceToken && next.ClusterId == first.ClusterId
-                && NeedsNoOtherFeature(next);
+            : next.Kind == first.Kind && next.FenceToken == first.FenceToken && next.ClusterId == first.ClusterId;
         var hasOtherSession = next.Sequence != 0 && next.Session != first.Session;
         if (!isCompatible || hasOtherSession || next.IsClaimed) return false;
         if (next.Keyspace != first.Keyspace || !next.Key.Span.SequenceEqual(first.Key.Span)) return false;
@@ -48,8 +47,4 @@ internal struct RiderLimits(Operation first, int bytesLeft, bool takesReads, int
         if (!isRead) _lastRidingWrite = next;
         return true;
     }
-
-    /// <summary>A rider is not dispatched, so it relies on the first write's check of the cluster version.</summary>
-    private readonly bool NeedsNoOtherFeature(Operation next) => (next.Feature is null || next.Feature == first.Feature)
-        && (first.UsesTtl || first.KeepsTtl || !(next.UsesTtl || next.KeepsTtl));
 }

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Client.Internal.Transport;
-using KvStore.Protocol;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 
@@ -15,17 +14,8 @@ internal class ClientNodes(ConnectionTable connections, TopologySource topology)
         CallOptions options)
     {
         if (!Endpoint.IsAddress(node.Address)) throw Unreachable("the node advertises no routable client address");
-        try
-        {
-            return await _calls.CallAsync(node.Address, options,
-                (connection, call) => send(connection.Invoker, call),
-                static response => (response as StatusResponse)?.NodeId).ConfigureAwait(false);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented
-            && e.Trailers.Get(CallHeaders.Node) is null && !connections.To(node.Address).Reachability.HasAnswered)
-        {
-            throw Unreachable("its address does not respond, and the endpoint runs an earlier release");
-        }
+        return await _calls.CallAsync(node.Address, options, (connection, call) => send(connection.Invoker, call))
+            .ConfigureAwait(false);
     }
 
     public override Status StatusOf(RpcException error, QueriedNode node)

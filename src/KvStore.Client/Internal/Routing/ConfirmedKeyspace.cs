@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using IndexesClient = KvStore.Protocol.V1.Indexes.IndexesClient;
 using KeyspacesClient = KvStore.Protocol.V1.Keyspaces.KeyspacesClient;
 
 namespace KvStore.Client.Internal.Routing;
@@ -25,16 +24,9 @@ internal sealed class ConfirmedKeyspace
     /// <exception cref="RpcException">The node has not answered.</exception>
     public static async Task<ConfirmedKeyspace> ReadAsync(string name, CallInvoker node, CallOptions options)
     {
-        try
-        {
-            var request = new DescribeKeyspaceRequest { Name = name, IdentityOnly = true };
-            var response = await new KeyspacesClient(node).DescribeAsync(request, options).ConfigureAwait(false);
-            return new(name, response.Keyspace);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            return new(name, await DescribeOnEarlierReleaseAsync(name, node, options).ConfigureAwait(false));
-        }
+        var request = new DescribeKeyspaceRequest { Name = name, IdentityOnly = true };
+        var response = await new KeyspacesClient(node).DescribeAsync(request, options).ConfigureAwait(false);
+        return new(name, response.Keyspace);
     }
 
     /// <summary>Returns the denial of the name, or null if a keyspace has it.</summary>
@@ -42,21 +34,4 @@ internal sealed class ConfirmedKeyspace
     public Failure? Denial(ulong? droppedId) =>
         _found is null ? new(ErrorCode.NotFound, $"there is no keyspace '{_name}'")
         : _found.KeyspaceId == droppedId ? new(ErrorCode.NotFound, $"the keyspace '{_name}' has been dropped") : null;
-
-    /// <summary>Lists the indexes, which makes the node catch up with the meta group, and then reads its map.</summary>
-    private static async Task<KeyspaceDescriptor?> DescribeOnEarlierReleaseAsync(string name, CallInvoker node,
-        CallOptions options)
-    {
-        try
-        {
-            await new IndexesClient(node).ListAsync(new() { Keyspace = name }, options).ConfigureAwait(false);
-        }
-        catch (RpcException e) when (e.StatusCode is StatusCode.NotFound or StatusCode.Unimplemented)
-        {
-            // The keyspace does not exist, or the node's release has no keyspaces with their own locks. A proxy's
-            // 404 also has the second code, so only a node's map may decide.
-        }
-        return (await new Cluster.ClusterClient(node).GetMapAsync(new(), options).ConfigureAwait(false))
-            .Keyspaces.FirstOrDefault(each => each.Name == name);
-    }
 }

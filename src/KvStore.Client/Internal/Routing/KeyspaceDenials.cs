@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Routing;
 
@@ -28,18 +27,11 @@ internal sealed class KeyspaceDenials(Dispatcher dispatcher)
     /// <returns>The denial, a transient failure if the call must continue, or null if nothing is known yet.</returns>
     public Failure? ExplainMissing(string keyspace, int maps, ref Task<KeyspaceLookup>? lookup)
     {
+        if (dispatcher.Topology.Version.Refusal is { } refusal) return refusal;
+
         var topology = dispatcher.Topology.Current;
         if (maps == 0 || topology.ClusterId.Length == 0 || topology.HasKeyspace(keyspace)) return null;
-
-        // The first cluster versions have only the built-in keyspaces, and their nodes may be unable to confirm that.
-        if (!dispatcher.Topology.Supports(ClusterFeature.Keyspaces))
-            return !dispatcher.Topology.MayRefuseAfter(maps) ? null
-                : new(ErrorCode.NotFound, $"there is no keyspace '{keyspace}'");
-
-        // A node of an early release answers from its own map, so the maps of other nodes are awaited too.
-        if (dispatcher.Topology.MayRefuseAfter(maps)) return Poll(keyspace, droppedId: null, ref lookup);
-        lookup ??= Join(keyspace);
-        return null;
+        return Poll(keyspace, droppedId: null, ref lookup);
     }
 
     /// <summary>

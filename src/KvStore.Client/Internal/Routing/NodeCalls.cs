@@ -17,13 +17,10 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
     /// <param name="address">The node's client address.</param>
     /// <param name="options">The deadline and cancellation token of the call.</param>
     /// <param name="send">Sends the call.</param>
-    /// <param name="nodeOf">Returns the id of the node that sent a response, or null if the response does not include
-    /// it. This check is needed because a node of an earlier release answers the call itself instead of forwarding
-    /// it.</param>
     /// <exception cref="RpcException">The node refused the call, or is unreachable both directly and through an
     /// endpoint.</exception>
     public async Task<T> CallAsync<T>(string address, CallOptions options,
-        Func<NodeConnection, CallOptions, AsyncUnaryCall<T>> send, Func<T, ulong?>? nodeOf = null)
+        Func<NodeConnection, CallOptions, AsyncUnaryCall<T>> send)
     {
         var target = connections.To(address);
         using var direct = send(target, options);
@@ -40,8 +37,7 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         if (directEnded.IsCompleted && IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
         try
         {
-            var response = await forwarded.ResponseAsync.ConfigureAwait(false);
-            if ((nodeOf?.Invoke(response) ?? node) == node) return response;
+            return await forwarded.ResponseAsync.ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
         {

@@ -36,10 +36,6 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         {
             null when kind == KvReplicaKind.Voter =>
                 (connection.Reachability.HasAnswered ? ReplicaHealth.Connected : ReplicaHealth.Unknown, default),
-            // Nodes of earlier releases do not report the state of their replicas. Assume that a voter on such a node
-            // is up to date. A learner does not match this case, because in those releases a learner is always still
-            // catching up.
-            { Answer.NodeId: 0 } report when kind == KvReplicaKind.Voter => (ReplicaHealth.Current, report.RoundTrip),
             // Use the answer only if it came from the expected node, because the address may be a load balancer that
             // leads to another node.
             { Answer: { } answer } report when answer.NodeId == node =>
@@ -91,23 +87,11 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         }
     }
 
-    /// <summary>
-    /// Takes one sample. A node of an earlier release refuses the probe, which still counts as a sample and yields an
-    /// empty response.
-    /// </summary>
     private async Task<ProbeResponse> SampleAsync()
     {
         var sentAt = dispatcher.Now;
-        ProbeResponse answer;
-        try
-        {
-            answer = await connection.Cluster.ProbeAsync(new ProbeRequest(), deadline: Ambient.UtcNow + Timeout)
-                .ResponseAsync.ConfigureAwait(false);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            answer = new ProbeResponse();
-        }
+        var answer = await connection.Cluster.ProbeAsync(new ProbeRequest(), deadline: Ambient.UtcNow + Timeout)
+            .ResponseAsync.ConfigureAwait(false);
         if (_samples.Count == SamplesMax) _samples.Dequeue();
         _samples.Enqueue(dispatcher.Elapsed(sentAt));
         return answer;

@@ -19,9 +19,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     InitialMapFetcher firstContact, SuccessorSearch successors, TimeProvider time, ILogger log)
 {
     /// <summary>
-    /// The number of cluster maps that must lack a keyspace or a required cluster version before a call is refused. One
-    /// map is not enough, because it may have been requested before the keyspace was created or the cluster was
-    /// upgraded.
+    /// The number of cluster maps whose size limits a call must exceed before it is refused. One map is not enough,
+    /// because it may have been requested before the limits were raised.
     /// </summary>
     private const int MapsBeforeRefusal = 2;
 
@@ -91,6 +90,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// <summary>The nodes of the newest map, including those without a usable address.</summary>
     public IReadOnlyList<NodeDescriptor> ListedNodes { get; private set; } = [];
 
+    public VersionCheck Version { get; } = new();
+
     /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
 
@@ -112,8 +113,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     public bool HasAskedOthers => _firstFullRound is { IsCompleted: true };
 
     /// <summary>
-    /// Whether the client has fetched enough cluster maps to fail a call because of a limit or the cluster version. A
-    /// single map may simply be outdated. A missing keyspace also needs <see cref="KeyspaceDenials"/>.
+    /// Whether the client has fetched enough cluster maps to fail a call because of a size limit. A single map may
+    /// simply be outdated.
     /// </summary>
     public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && HasAskedOthers;
 
@@ -204,8 +205,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             reachability.MarkOwnCluster();
             return null;
         }
-        // The map belongs to another cluster. The client must detect this itself, because a node of an earlier release
-        // does not check the cluster id of requests.
+        // The map belongs to another cluster. The node cannot detect that if the request has named no cluster.
         reachability.MarkOtherCluster();
         return new Failure(ErrorCode.Unavailable, $"{address}: this node belongs to another cluster, {map.ClusterId}")
         {
@@ -221,8 +221,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     public void Learn(RangeDescriptor range)
     {
-        // Ignore a range without a keyspace name, which earlier releases omit from their errors. The next cluster map
-        // supplies the range instead.
+        // The next cluster map supplies a range whose keyspace the error does not name.
         if (range.Keyspace.Length == 0) return;
         lock (_gate) Volatile.Write(ref _current, _current.With(RouteOf(range)));
     }
@@ -284,7 +283,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
                 map.Nodes.Where(n => Endpoint.IsAddress(n.ClientAddress)).ToFrozenDictionary(n => n.NodeId,
                     n => n.ClientAddress);
             AddressesListed?.Invoke(seeds.Concat(nodes.Values));
-            Volatile.Write(ref _current, new Topology(map.ClusterId, map.Revision, nodes, map.Ranges.Select(RouteOf)));
+            var routes = Version.Examine(map) is null ? map.Ranges.Select(RouteOf) : [];
+            Volatile.Write(ref _current, new Topology(map.ClusterId, map.Revision, nodes, routes));
             return leaderChanged;
         }
     }

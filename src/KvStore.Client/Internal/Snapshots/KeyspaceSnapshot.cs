@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Snapshots;
 
@@ -43,7 +42,6 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
         var intervals = KeyIntervals.Union(ranges.Select(KeyIntervals.Copy));
         if (intervals.Count == 0)
             throw new KvInvalidArgumentException("A snapshot needs at least one interval that is not empty.");
-        await client.RequireAsync(ClusterFeature.Snapshots, timeout, cancellationToken).ConfigureAwait(false);
         var request = new SnapshotRequest { Keyspace = keyspace.Name, Quorum = consistency == KvConsistency.Quorum };
         request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
         var response = await new RetryingCalls(client).CallForKeyAsync("snapshot", keyspace.Name, intervals[0].Start,

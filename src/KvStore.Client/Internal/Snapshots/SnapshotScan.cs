@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.Paging;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Snapshots;
 
@@ -17,9 +16,8 @@ internal sealed class SnapshotScan(KvKeyspace keyspace, KvScanOptions options)
 
     private readonly ScanPager _perRange = keyspace.Pager(options);
 
-    /// <summary>Whether a read of several ranges takes a snapshot. The cached cluster map must be loaded.</summary>
-    public bool TakesSnapshot => options.Isolation == KvScanIsolation.Snapshot
-        && (!options.HasDefaultIsolation || keyspace.Client.Dispatcher.Topology.Supports(ClusterFeature.Snapshots));
+    /// <summary>Whether a read of several ranges takes a snapshot.</summary>
+    public bool TakesSnapshot => options.Isolation == KvScanIsolation.Snapshot;
 
     private long Limit => options.Limit > 0 ? options.Limit : long.MaxValue;
 

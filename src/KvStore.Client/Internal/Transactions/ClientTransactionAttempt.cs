@@ -3,7 +3,6 @@ using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Internal.Updates;
 using KvStore.Client.Transactions;
 using KvStore.Shared.Updates;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
 
@@ -183,11 +182,6 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        if (!_keyspace.Client.Dispatcher.Topology.Supports(ClusterFeature.IncrementingPuts))
-        {
-            await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
-            return;
-        }
         var addition = BufferedPut.OfAddition(_keyspace, key, delta, options);
         await ResolveUpdatesAsync(key, cancellationToken).ConfigureAwait(false);
         lock (_gate)

@@ -2,7 +2,6 @@ using System.Runtime.ExceptionServices;
 using Google.Protobuf;
 using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Transactions;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
 
@@ -27,7 +26,7 @@ internal sealed class TransactionRunner(RunSettings run)
     public async Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body)
     {
         var client = run.Keyspace.Client;
-        await client.RequireAsync(ClusterFeature.CrossRange, run.Timeout, run.Cancellation).ConfigureAwait(false);
+        await AwaitClusterIdAsync(client).ConfigureAwait(false);
         Dictionary<KvBytes, ulong>? updated = null;
         KvBytes? selfConflict = null;
         for (var number = 1; ; number++)
@@ -50,6 +49,23 @@ internal sealed class TransactionRunner(RunSettings run)
             updated = attempt.FindUpdatedKeys();
             if (CommitCalls.Reserves(number + 1))
                 _reservation = await _calls.ReserveAsync(attempt.Footprint, number + 1).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>An attempt must know the cluster that it reads, so that it cannot commit on a successor.</summary>
+    private async ValueTask AwaitClusterIdAsync(KvClient client)
+    {
+        var dispatcher = client.Dispatcher;
+        var deadline = dispatcher.DeadlineAfter(run.Timeout);
+
+        for (var attempt = 0; dispatcher.Topology.Current.ClusterId.Length == 0; attempt++)
+        {
+            ObjectDisposedException.ThrowIf(client.IsDisposed, client);
+            var failure = await dispatcher.Topology.RefreshAsync().WaitAsync(run.Cancellation).ConfigureAwait(false);
+            if (failure is null) return;
+            if (failure.IsFinal || dispatcher.Now >= deadline)
+                throw FailureTranslation.ToException(failure, $"transaction: {failure.Message}", KvOutcome.NotApplied);
+            await dispatcher.PauseAsync(attempt, failure, deadline, run.Cancellation).ConfigureAwait(false);
         }
     }
 

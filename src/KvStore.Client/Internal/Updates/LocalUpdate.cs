@@ -82,9 +82,8 @@ internal sealed record LocalUpdate(IReadOnlyList<BufferedPut> Puts, KvUpdateResu
 
     /// <summary>Returns a put that keeps the key's lease or TTL.</summary>
     /// <remarks>
-    /// Keeping a TTL requires cluster version 3, so the put requests it only if the key may have a TTL. That includes
-    /// an entry with revision 0. Such an entry is an earlier buffered write of the same transaction, which may keep a
-    /// stored TTL without showing it.
+    /// An entry with revision 0 is an earlier buffered write of the same transaction, which may keep a stored TTL
+    /// without showing it.
     /// </remarks>
     private static BufferedPut KeepingLifetime(KvBytes key, KvBytes value, KvEntry? stored) =>
         new(key, value, stored?.Lease ?? default, TimeToLive: null,

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions.Turns;
 
@@ -36,7 +35,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     public async Task<LeaderTurn?> TakeAsync(Turn first)
     {
         var client = keyspace.Client;
-        if (_turnsLeft == 0 || !client.Dispatcher.Topology.Supports(ClusterFeature.Turns)) return null;
+        if (_turnsLeft == 0) return null;
         var request = new TakeTurnRequest { Keyspace = keyspace.Name, Key = ByteString.CopyFrom(first.Key.Span) };
         var calls = new RetryingCalls(client);
         var group = client.Dispatcher.Topology.Current.Find(keyspace.Name, first.Key.Span)?.Group.GroupId ?? 0;
