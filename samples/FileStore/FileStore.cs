@@ -13,7 +13,7 @@ public sealed class FileStore(IKvClient client, int chunkBytes = 256 << 10)
         var buffer = new byte[chunkBytes];
         for (var number = 0; await content.ReadAtLeastAsync(buffer, chunkBytes, false) is > 0 and var length; number++)
         {
-            var written = await client.Transaction().AcrossRanges().When(KvCompare.Exists($"uploads/{upload}"))
+            var written = await client.Transaction().When(KvCompare.Exists($"uploads/{upload}"))
                 .Then(KvOperation.Put(Chunks(upload).Append(number), buffer[..length])).CommitAsync();
             if (!written.Succeeded) break;
         }
@@ -45,7 +45,7 @@ public sealed class FileStore(IKvClient client, int chunkBytes = 256 << 10)
         {
             if (upload.Value >= startedBefore) continue;
             var chunks = Chunks(upload.Key.ToString()["uploads/".Length..]).Range;
-            await client.Transaction().AcrossRanges().When(KvCompare.Exists(upload.Key))
+            await client.Transaction().When(KvCompare.Exists(upload.Key))
                 .Then(KvOperation.Delete(upload.Key), KvOperation.Delete(chunks)).CommitAsync();
         }
     }

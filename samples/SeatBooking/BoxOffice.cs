@@ -9,7 +9,7 @@ public sealed class BoxOffice(IKvClient client)
     /// <returns>False if the seat is sold or held.</returns>
     public async Task<bool> HoldAsync(string seat, string customer, TimeSpan duration)
     {
-        var result = await client.Transaction().AcrossRanges()
+        var result = await client.Transaction()
             .When(KvCompare.Missing($"holds/{seat}"), KvCompare.Missing($"tickets/{seat}"))
             .Then(KvOperation.Put($"holds/{seat}", customer).WithTimeToLive(duration))
             .CommitAsync();
@@ -19,7 +19,7 @@ public sealed class BoxOffice(IKvClient client)
     /// <returns>True if the customer owns the seat, also when the purchase is repeated.</returns>
     public async Task<bool> BuyAsync(string seat, string customer)
     {
-        var result = await client.Transaction().AcrossRanges()
+        var result = await client.Transaction()
             .When(KvCompare.Value($"holds/{seat}").EqualTo(customer))
             .Then(KvOperation.Delete($"holds/{seat}"), KvOperation.Put($"tickets/{seat}", customer))
             .Else(KvOperation.Get($"tickets/{seat}"))

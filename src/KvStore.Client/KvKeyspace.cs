@@ -263,10 +263,7 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations. Unless
-    /// <see cref="KvTransaction.AcrossRanges"/> is called, its keys must be in one colocation unit, which means that
-    /// they share the prefix up to the first <c>/</c>. That rule still accepts any keys under one spread prefix, and
-    /// does not restrict a keyspace that may be split at any key.
+    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations.
     /// </summary>
     public KvTransaction Transaction() => new(this);
 
@@ -350,6 +347,7 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.Value = transaction.Bytes;
         operation.IsOrdered = transaction.IsOnOneKey;
         operation.MayReturnValue = transaction.MayReturnValue;
+        operation.LeavesUnit = transaction.LeavesUnit;
         var version = Submit(operation, cancellationToken);
         return _prefix.Strip(new ValueTask<KvTransactionResult>(operation, version));
     }

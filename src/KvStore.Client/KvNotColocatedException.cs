@@ -1,8 +1,8 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The transaction's keys are not in one colocation unit, because they do not share the prefix up to the first
-/// <c>/</c>. Nothing was applied. <see cref="Transactions.KvTransaction.AcrossRanges"/> allows any keys.
+/// A node has refused a transaction because its keys are not in one colocation unit. Applications need not handle it,
+/// because the SDK allows every transaction to use any keys.
 /// </summary>
 public sealed class KvNotColocatedException : KvException
 {

@@ -21,10 +21,6 @@ public static class KvUpdateExtensions
     {
         ArgumentNullException.ThrowIfNull(keys);
         var transaction = keys.Transaction().Then(KvOperation.UpdateWith(key, update, options));
-        var firstSegment = key.Memory[..(key.Span.IndexOf((byte)'/') + 1)];
-        if (update.Message.NumberedPut is { } put
-            && (firstSegment.IsEmpty || !put.Prefix.Span.StartsWith(firstSegment.Span)))
-            transaction.AcrossRanges();
         var commit = options is null
             ? null : options with { Lease = default, TimeToLive = null, KeepTimeToLive = false };
         var result = await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false);

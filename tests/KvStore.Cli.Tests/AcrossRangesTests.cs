@@ -6,12 +6,9 @@ public sealed class AcrossRangesTests(SingleNode node) : IClassFixture<SingleNod
         ["txn", "--when", "missing(email/a)", "--then", "put user/1 a", "--then", "put email/a 1", "--timeout", "60s"];
 
     [Fact]
-    public async Task A_transaction_crosses_ranges_only_with_the_option_and_a_snapshot_shows_it()
+    public async Task A_transaction_crosses_ranges_with_or_without_the_option_and_a_snapshot_shows_it()
     {
-        var refused = await CliRun.OfAsync(Claim, node.Endpoint);
-        Assert.Equal(2, refused.ExitCode);
-        Assert.Contains("--across-ranges", refused.Error, StringComparison.Ordinal);
-        Assert.Equal(0, (await CliRun.OfAsync([.. Claim, "--across-ranges"], node.Endpoint)).ExitCode);
+        Assert.Equal(0, (await CliRun.OfAsync(Claim, node.Endpoint)).ExitCode);
         Assert.Equal(4, (await CliRun.OfAsync([.. Claim, "--across-ranges"], node.Endpoint)).ExitCode);
         Assert.Equal((0, "email/a\t1\nuser/1\ta\n"), await ScanAsync());
         Assert.Equal((0, "user/1\n"), await ScanAsync("--reverse", "--limit", "1", "--keys-only"));

@@ -22,7 +22,6 @@ public sealed class BadInputTests : IClassFixture<BadInputTests.ShortHistory>
     [InlineData("txn --then put_x_v_--lease_dead", 3, "dead")]
     [InlineData("txn --then put_x_1 --then put_x_2", 2, "key 'x' is written twice")]
     [InlineData("txn --when missing(x) --then put_x_1 --then del_x", 2, "key 'x' is written twice")]
-    [InlineData("txn --then put_x_1 --then put_y_1", 2, "'y' and 'x' are not colocated")]
     [InlineData("watch x --from-revision 1000000", 1, "revision 1000000 has not been reached")]
     [InlineData("put x v --fence never:12345", 3, "never")]
     [InlineData("del x --fence never:12345", 3, "never")]

@@ -110,7 +110,7 @@ public sealed class SqliteCopyTests : IAsyncLifetime, IDisposable
     private static string KeyOf(int account) => $"{Prefix}{account % 2}/{account}";
 
     private async Task CommitAsync(IEnumerable<KvOperation> operations) =>
-        await _node.Client.Transaction().AcrossRanges().Then([.. operations]).CommitAsync();
+        await _node.Client.Transaction().Then([.. operations]).CommitAsync();
 
     /// <summary>Moves one unit from each of many accounts of one range to as many of the other.</summary>
     private Task TransferAsync()

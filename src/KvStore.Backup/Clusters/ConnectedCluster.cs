@@ -115,7 +115,6 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         var transaction = _client.Keyspace(keyspace).Transaction()
             .When(entries.Select(entry => KvCompare.Missing(entry.Key))).Then(entries.Select(PutOf));
         if (progress is { } record) transaction = transaction.Then(KvOperation.Put(record.Key, record.Value));
-        if (entries.Count > 1 || progress is not null) transaction = transaction.AcrossRanges();
         return (await transaction.CommitAsync(new KvWriteOptions { Fence = fence }, cancellationToken)
             .ConfigureAwait(false)).Succeeded;
 

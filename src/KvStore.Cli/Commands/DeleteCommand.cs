@@ -95,8 +95,8 @@ internal static class DeleteCommand
         CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
-        var deleted =
-            mode == Mode.InSteps ? null : await TryDeleteAtomicallyAsync(client, range, write, cancellationToken);
+        var deleted = mode == Mode.InSteps ? null
+            : await TryDeleteAtomicallyAsync(client, context.Keyspace, range, write, cancellationToken);
         try
         {
             // DeleteAsync tries one transaction per colocation unit, which has just failed if there is only one unit.
@@ -128,10 +128,21 @@ internal static class DeleteCommand
         return range.End.Span.SequenceCompareTo(unit.End.Span) <= 0;
     }
 
-    /// <returns>The number of deleted keys, or null if one transaction cannot cover the interval.</returns>
-    private static async Task<long?> TryDeleteAtomicallyAsync(KvClient client, KvRange range, KvWriteOptions write,
+    private static async Task<bool> IsShardedByPrefixAsync(KvClient client, string keyspace,
         CancellationToken cancellationToken)
     {
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        return map.Keyspaces.Any(each => each.Name == keyspace && each.Sharding == KvSharding.ByPrefix);
+    }
+
+    /// <returns>The number of deleted keys, or null if one transaction cannot cover the interval.</returns>
+    private static async Task<long?> TryDeleteAtomicallyAsync(KvClient client, string keyspace, KvRange range,
+        KvWriteOptions write, CancellationToken cancellationToken)
+    {
+        // One transaction for many prefixes would hold up the writers of all their groups at once.
+        var spansPrefixes = !IsInOneUnit(range) && !client.Prefix.Contains('/', StringComparison.Ordinal);
+        if (spansPrefixes && await IsShardedByPrefixAsync(client, keyspace, cancellationToken)) return null;
+
         // The operation needs a non-empty start key, so use the smallest possible key.
         if (range.Start.Length == 0) range = range with { Start = new byte[] { 0 } };
         try
@@ -141,9 +152,9 @@ internal static class DeleteCommand
         }
         // Return null if one transaction cannot delete the interval. The server reports an interval with too many keys
         // as an invalid argument, so that error is caught too, unless the interval's bounds are themselves invalid.
-        catch (KvException e) when (e is KvNotColocatedException
-            or { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false } || (e is KvInvalidArgumentException
-            && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
+        catch (KvException e) when (e is { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false }
+            || (e is KvInvalidArgumentException
+                && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
         {
             return null;
         }

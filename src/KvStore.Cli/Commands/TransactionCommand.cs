@@ -12,7 +12,6 @@ internal static class TransactionCommand
 {
     private const string Does = """
         Runs an atomic transaction: evaluates comparisons, then executes one of two lists of operations.
-        Without --across-ranges, all keys must share their prefix up to the first '/'.
         Exits with code 0 if all comparisons were true, and with code 4 if the else branch was executed
         or a bound or a patch's test refused the transaction.
         Without --when, --then or --else, the transaction is read from standard input in three parts,
@@ -32,10 +31,7 @@ internal static class TransactionCommand
         Text in single quotes is taken literally. Lines that start with # are comments.
         """;
 
-    internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write)
-    {
-        public bool AcrossRanges { get; init; }
-    }
+    internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write);
 
     public static Command Build(CommandBuilder builder)
     {
@@ -43,22 +39,19 @@ internal static class TransactionCommand
         var then = Lines("--then", "OPERATION", "An operation to execute if all comparisons are true; may be repeated");
         var otherwise = Lines("--else", "OPERATION",
             "An operation to execute if any comparison is false; may be repeated");
-        var acrossRanges = new Option<bool>("--across-ranges")
-        {
-            Description = "Allow any keys of the keyspace; requires cluster version 3",
-        };
         var command =
             CommandBuilder.New("txn", Does,
                 """kvctl txn --when "missing(job/1)" --then "put job/1 mine" --else "get job/1" """.TrimEnd());
         command.Add(when);
         command.Add(then);
         command.Add(otherwise);
-        command.Add(acrossRanges);
+        // Scripts that follow the manual of 0.9.0 pass this option.
+        command.Add(new Option<bool>("--across-ranges") { Description = "Has no effect", Hidden = true });
         var fence = FenceOption.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(
                 new Options(parsed.GetValue(when) ?? [], parsed.GetValue(then) ?? [], parsed.GetValue(otherwise) ?? [],
-                    new KvWriteOptions { Fence = fence.Read(parsed) }) { AcrossRanges = parsed.GetValue(acrossRanges) },
+                    new KvWriteOptions { Fence = fence.Read(parsed) }),
                 context, token));
     }
 
@@ -72,7 +65,6 @@ internal static class TransactionCommand
                 + "line starts the next part: the comparisons, the then branch, the else branch");
         await using var client = await context.ConnectAsync(cancellationToken);
         var transaction = client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else);
-        if (options.AcrossRanges) transaction.AcrossRanges();
         var result = await transaction.CommitAsync(options.Write, cancellationToken);
         context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
         if (result.Warning is { } warning) context.Console.Error.WriteLine($"kvctl: {warning}");

@@ -78,7 +78,7 @@ internal sealed class ProgressStore(KvClient client, KvBytes key, string shownKe
     /// </remarks>
     private ValueTask<KvTransactionResult> CommitIfUnchangedAsync(IEnumerable<KvCompare> conditions,
         IEnumerable<KvOperation> updates, KvBytes next, CancellationToken cancellationToken) =>
-        client.Transaction().AcrossRanges()
+        client.Transaction()
             .When(conditions.Append(KvCompare.Value(key).EqualTo(_stored)))
             .Then(updates.Append(KvOperation.Put(key, next)))
             .Else(KvOperation.Get(key))

@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Client.Internal.Operations;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Sessions;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Internal.Wire;
 using KvStore.Protocol.V1;
@@ -387,6 +388,11 @@ internal sealed class Dispatcher
         {
             OnFailure(operation, failure with { OutcomeUnknown = false });
             return;
+        }
+        if (operation.LeavesUnit && place.Route.IsShardedByPrefix)
+        {
+            operation.Value = PrefixCrossing.Mark(operation.Value.Span);
+            operation.LeavesUnit = false;
         }
         operation.Route = place.Route;
         operation.Node = place.Node;

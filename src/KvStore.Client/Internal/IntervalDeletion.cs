@@ -15,7 +15,7 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
     };
 
     /// <summary>Whether all keys of an interval share the prefix up to the first '/'.</summary>
-    public static bool IsInOneUnit(KvRange range) => Unit(range.Start) is { } unit && IsWithin(range, unit);
+    private static bool IsInOneUnit(KvRange range) => Unit(range.Start) is { } unit && IsWithin(range, unit);
 
     /// <returns>The number of deleted keys.</returns>
     public async Task<long> DeleteAsync(KvRange range, CancellationToken cancellationToken)

@@ -76,10 +76,7 @@ internal sealed class SteppedDeletion(IKvOperations keys, KvWriteOptions? option
 
     private async Task<long> DeleteStepAsync(KvRange interval, CancellationToken cancellationToken)
     {
-        // A step within one colocation unit also works below the cluster version of transactions across ranges.
-        var transaction = IntervalDeletion.IsInOneUnit(interval)
-            ? keys.Transaction() : keys.Transaction().AcrossRanges();
-        var result = await transaction.Then(KvOperation.Delete(interval)).CommitAsync(options, cancellationToken)
+        var result = await keys.Transaction().Then(KvOperation.Delete(interval)).CommitAsync(options, cancellationToken)
             .ConfigureAwait(false);
         return result.Delete(0).Deleted;
     }

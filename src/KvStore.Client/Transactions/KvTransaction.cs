@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Google.Protobuf;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Transactions;
@@ -13,9 +14,9 @@ namespace KvStore.Client.Transactions;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Without <see cref="AcrossRanges"/>, all keys and intervals must be in one colocation unit. A unit consists of the
-/// keys that share the prefix up to and including the first <c>/</c>, and a key without <c>/</c> is its own unit. In
-/// the keyspace <c>etcd</c>, the whole keyspace is one unit.
+/// A transaction can use any keys and intervals of its keyspace. If they belong to several Raft groups, it takes more
+/// consensus rounds, and <see cref="KvTransactionResult.Revision"/> belongs to the range of the first key. A key that
+/// it writes and then reads in another group is returned with revision 0.
 /// </para>
 /// <para>
 /// The transaction and its results are each limited to 4 MiB minus 8 KiB. It can nest 8 levels deep and examine
@@ -73,13 +74,10 @@ public sealed class KvTransaction
     }
 
     /// <summary>
-    /// Allows any keys and intervals of the keyspace. The transaction remains atomic and strictly serializable. If its
-    /// keys belong to n Raft groups, it takes n + 1 consensus rounds instead of one. It requires cluster version 3.
+    /// Never needed, because a transaction can use any keys without it. It only keeps the transaction out of the
+    /// batches of other writes.
     /// </summary>
-    /// <remarks>
-    /// <see cref="KvTransactionResult.Revision"/> belongs to the range of the first key. A key that the transaction
-    /// writes and then reads in another group is returned with revision 0.
-    /// </remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public KvTransaction AcrossRanges()
     {
         _request.AcrossRanges = true;
@@ -87,8 +85,6 @@ public sealed class KvTransaction
     }
 
     /// <summary>Executes the transaction. Each further call executes it again, as a new transaction.</summary>
-    /// <exception cref="KvNotColocatedException">A key is in a different colocation unit than the first key, and
-    /// <see cref="AcrossRanges"/> was not called. The exception names both keys.</exception>
     /// <exception cref="KvInvalidArgumentException">A branch could write a key twice, a limit is exceeded, or the
     /// transaction has no key.</exception>
     /// <exception cref="KvLeaseNotFoundException">A put names a lease that does not exist, has expired or was
@@ -134,6 +130,7 @@ public sealed class KvTransaction
         var commit = new SerializedTransaction(key, bytes)
         {
             IsOnOneKey = isOnOneKey, MayReturnValue = isOnOneKey && SingleKey.MayReturnValue(request),
+            LeavesUnit = !isOnOneKey && !request.AcrossRanges && PrefixCrossing.LeavesUnit(request, key),
         };
         return SelfConflicts.Report(keyspace, request, keyspace.CommitAsync(commit, options, cancellationToken));
     }

@@ -49,7 +49,7 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
         ];
         foreach (var (key, update, reason) in cases)
         {
-            var refusal = await Assert.ThrowsAnyAsync<KvException>(async () => await client.Transaction().AcrossRanges()
+            var refusal = await Assert.ThrowsAnyAsync<KvException>(async () => await client.Transaction()
                 .Then(KvOperation.Put("a", "1"), KvOperation.Update(key, update)).CommitAsync());
             Assert.Equal((reason, KvOutcome.NotApplied), (refusal.Reason, refusal.Outcome));
             Assert.Equal(reason == KvErrorReason.InvalidPatch, refusal is KvInvalidArgumentException);

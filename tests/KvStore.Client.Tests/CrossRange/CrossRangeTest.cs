@@ -33,7 +33,7 @@ public abstract class CrossRangeTest(SingleNode node) : IAsyncLifetime
     protected Task StoreAsync(string value, params string[] keys) =>
         Task.WhenAll(keys.Select(key => Client.PutAsync(key, value).AsTask()));
 
-    protected KvTransaction Across() => Client.Transaction().AcrossRanges();
+    protected KvTransaction Across() => Client.Transaction();
 
     protected KvClient Connect(Interceptor interceptor, KvTransport transport = KvTransport.Session) =>
         new([node.Endpoint], new KvClientOptions { Timeout = Patiently.Limit, Transport = transport },

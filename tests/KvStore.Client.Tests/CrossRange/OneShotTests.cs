@@ -10,13 +10,31 @@ namespace KvStore.Client.Tests.CrossRange;
 public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
 {
     [Fact]
-    public async Task Without_the_option_keys_of_two_prefixes_are_refused_and_the_error_names_it()
+    public async Task Only_a_transaction_that_leaves_its_prefix_is_sent_across_ranges()
     {
-        var refusal = await Assert.ThrowsAsync<KvNotColocatedException>(
-            async () => await Client.Transaction().Then(Put("user/1", "a"), Put("email/a", "1")).CommitAsync());
-        Assert.Contains("AcrossRanges", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("--across-ranges", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal("", await StoredAsync());
+        var calls = new RecordedCalls();
+        await using var client = Connect(calls, KvTransport.Unary);
+        (KvOperation[] Operations, bool Crosses)[] cases =
+        [
+            ([Put("a/1", ""), Put("u/1", "")], true),
+            ([Put("a/1", ""), Delete(KvRange.Prefix("a/2")), Count(KvRange.Prefix("a/"))], false),
+            ([Put("a/1", ""), Count(new KvRange("a/", "a1"))], true),
+            ([Count(KvRange.From("a/"))], true),
+            ([Count(KvRange.All)], true),
+            ([Put("a", ""), Put("ab", "")], true),
+            ([Put("a", ""), Nested([], [Get("a")], [])], false),
+            ([Put("a/1", ""), Nested([], [], [Delete("u/1")])], true),
+            ([Put("a/1", ""), Nested([KvCompare.Exists("u/1")], [], [])], true),
+            ([Update("a/last", KvUpdate.NumberedPut("a/log/", ""))], false),
+            ([Update("a/last", KvUpdate.NumberedPut("u/log/", ""))], true),
+            ([Update("h", KvUpdate.NumberedPut("h", ""))], true),
+        ];
+
+        foreach (var (operations, _) in cases) await client.Transaction().Then(operations).CommitAsync();
+        await client.Keyspace("etcd").Transaction().Then(Get("a/1"), Get("u/1")).CommitAsync();
+
+        Assert.Equal([.. cases.Select(each => each.Crosses), false],
+            calls.Of<V1.TransactionRequest>().Select(call => call.Request.AcrossRanges));
     }
 
     [Theory]
@@ -25,7 +43,7 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
     public async Task A_condition_in_any_group_selects_the_branch_of_all_groups(KvTransport transport)
     {
         await using var client = await Node.ConnectAsync(transport: transport);
-        var claim = client.Transaction().AcrossRanges().When(KvCompare.Missing("h"), KvCompare.Missing("u"))
+        var claim = client.Transaction().When(KvCompare.Missing("h"), KvCompare.Missing("u"))
             .Then(Put("u", "1"), Put("a", "1")).Else(Put("o", "taken"), Get("u"));
         Assert.True((await claim.CommitAsync()).Succeeded);
         Assert.Equal("a=1 u=1", await StoredAsync());
@@ -131,7 +149,7 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
     public async Task A_transaction_stays_in_its_keyspace()
     {
         var other = Client.Keyspace("etcd");
-        await other.Transaction().AcrossRanges().Then(Put("a", "1"), Put("u", "1")).CommitAsync();
+        await other.Transaction().Then(Put("a", "1"), Put("u", "1")).CommitAsync();
         Assert.Equal("a=1 u=1", await other.RunAsync(tx => TextAsync(tx.ScanAsync(KvRange.All))));
         Assert.Equal("a=1 u=1", await TextAsync((await other.SnapshotAsync()).ScanAsync(KvRange.All)));
         Assert.Equal("", await StoredAsync());

@@ -48,7 +48,7 @@ internal static class UpdateCommands
         var unit = TransactionCommands.SharedUnit(step, keyspace);
         var (stock, (counter, prefix)) = ($"{unit ?? step.OneOf("a/", "p/")}stock", Sequence(step, unit));
         return await CheckSaleAsync(step, keyspace, stock, counter, prefix, async () =>
-            (await keyspace.Transaction().AcrossRanges().When(KvCompare.IntegerValue(stock).AtLeast(2))
+            (await keyspace.Transaction().When(KvCompare.IntegerValue(stock).AtLeast(2))
                 .Then(KvOperation.Increment(stock, -2), KvOperation.Update(counter, TwoItems(step, prefix)))
                 .Else(KvOperation.Increment(stock, 5)).CommitAsync()).Succeeded);
     }

@@ -1,6 +1,5 @@
 using KvStore.Client;
 using KvStore.Client.Internal.Routing;
-using KvStore.Client.Transactions;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -22,8 +21,6 @@ public sealed class SpreadPrefixTests(SingleNode node) : DivisibleKeysTests(node
         Assert.Equal("user/17/name", batch.Events[0].KeyText);
         var ranges = client.Dispatcher.Topology.Current.RangesOf(Keyspace);
         Assert.Null(ColocationUnits.WhyDivisible(ranges, KvRange.Prefix("users/")));
-        await Assert.ThrowsAsync<KvNotColocatedException>(async () => await client.Transaction()
-            .Then(KvOperation.Put("user/1", ""), KvOperation.Put("video/1", "")).CommitAsync());
     }
 
     protected override Task AllowCutsAsync(KvClient client, string prefix) => client.Cluster.SpreadPrefixAsync(prefix);

@@ -51,18 +51,6 @@ public sealed class TransactionTests(SingleNode node) : IClassFixture<SingleNode
     public async Task Bad_transactions_get_a_definite_error_that_names_the_keys(KvTransport transport)
     {
         await using var client = await ConnectAsync(transport);
-        var crossing =
-            await Assert.ThrowsAsync<KvNotColocatedException>(
-                async () =>
-                    await client.Transaction().Then(KvOperation.Put("x/1", "a"), KvOperation.Put("y/1", "b"))
-                        .CommitAsync());
-        Assert.Contains("'y/1' and 'x/1' are not colocated", crossing.Message, StringComparison.Ordinal);
-        Assert.Equal((KvOutcome.NotApplied, "y/1", "x/1"),
-            (crossing.Outcome, crossing.Key.ToString(), crossing.OtherKey.ToString()));
-        var reaching =
-            await Assert.ThrowsAsync<KvNotColocatedException>(
-                async () => await client.Transaction().Then(KvOperation.Get(new KvRange("x/1", "y/1"))).CommitAsync());
-        Assert.Equal(("x/1", "y/1"), (reaching.Key.ToString(), reaching.OtherKey.ToString()));
         var twice =
             await Assert.ThrowsAsync<KvInvalidArgumentException>(
                 async () =>

@@ -82,6 +82,8 @@ internal sealed class Operation
 
     // The state of the attempts. Only the operation's current owner accesses these fields.
     public RangeRoute? Route;
+    /// <summary>Whether a transaction is a <see cref="PrefixCrossing"/> that has not been marked yet.</summary>
+    public bool LeavesUnit;
     /// <summary>The node to which the current attempt is sent.</summary>
     public ulong Node;
     /// <summary>The endpoint that forwards the current attempt, or null if it goes directly to its node.</summary>
@@ -333,6 +335,7 @@ internal sealed class Operation
         KeepsTtl = false;
         IsOrdered = false;
         MayReturnValue = false;
+        LeavesUnit = false;
         IsOfTransaction = false;
         Place = LinePlace.Running;
         LineAdvancedAt = 0;

@@ -12,6 +12,8 @@ internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, R
     /// <summary>Whether the keyspace may be split at any key.</summary>
     public bool IsShardedAnywhere { get; init; }
 
+    public bool IsShardedByPrefix { get; init; }
+
     /// <summary>
     /// The prefixes that overlap the range and inside which an operator has allowed splits. If the client learned about
     /// the range from a node's error response, the list is empty until the next cluster map arrives.

@@ -382,6 +382,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         new(range.RangeId, range.Epoch, range.Keyspace, range.Start.Memory, range.End.Memory, GroupOf(range.Group))
         {
             KeyspaceId = range.KeyspaceId, IsShardedAnywhere = range.Sharding == Sharding.Anywhere,
+            IsShardedByPrefix = range.Sharding == Sharding.ByPrefix,
             SpreadPrefixes = [.. range.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
         };
 

@@ -12,4 +12,7 @@ internal readonly record struct SerializedTransaction(ByteString Key, byte[] Byt
 
     /// <inheritdoc cref="SingleKey.MayReturnValue"/>
     public bool MayReturnValue { get; init; }
+
+    /// <inheritdoc cref="Operation.LeavesUnit"/>
+    public bool LeavesUnit { get; init; }
 }
