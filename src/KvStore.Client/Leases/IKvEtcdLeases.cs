@@ -2,8 +2,7 @@ namespace KvStore.Client.Leases;
 
 /// <summary>
 /// The leases that belong to one etcd keyspace, which are those that its etcd clients see. Their ids have a meaning
-/// only in that keyspace. The calls require cluster version 3, and throw <see cref="KvInvalidArgumentException"/> if
-/// the keyspace is not an etcd keyspace.
+/// only in that keyspace. The calls throw <see cref="KvInvalidArgumentException"/> if it is not an etcd keyspace.
 /// </summary>
 public interface IKvEtcdLeases
 {

@@ -17,9 +17,7 @@ public sealed record KvLeaseOptions
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>
-    /// Whether the lease is revoked when its last key is overwritten or deleted. Ignored below cluster version 3.
-    /// </summary>
+    /// <summary>Whether the lease is revoked when its last key is overwritten or deleted.</summary>
     internal bool EndsWithKeys { get; init; }
 
     /// <summary>Whether <see cref="NearKey"/> is a stored key, to which the client's prefix is not added.</summary>

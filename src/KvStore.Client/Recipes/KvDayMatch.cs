@@ -11,8 +11,7 @@ public enum KvDayMatch
 
     /// <summary>
     /// One matching field is enough, as in crontab and Kubernetes, so <c>0 0 13 * 5</c> occurs on each 13th and on each
-    /// Friday. It needs cluster version 8, and .NET workers of release 0.8.0 or later. Earlier workers may start such a
-    /// job repeatedly, but cannot complete it.
+    /// Friday.
     /// </summary>
     Either,
 }

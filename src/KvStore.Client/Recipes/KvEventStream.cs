@@ -7,7 +7,7 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
 
-/// <summary>An append-only sequence of events with consumer groups. Needs cluster version 3. Thread-safe.</summary>
+/// <summary>An append-only sequence of events with consumer groups. Thread-safe.</summary>
 /// <remarks>
 /// Events have consecutive versions from 1 on. An append can be part of any transaction, which is the outbox pattern.
 /// A consumer group handles the events in order, and its checkpoint commits together with the handler's writes, so

@@ -18,8 +18,7 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// Within a window, a grant is one atomic update (<see cref="KvUpdate"/>), so requests do not conflict. Waiters are not
-/// served in any particular order. From cluster version 3 on, the key expires with its window, so an unused limiter
-/// leaves nothing behind.
+/// served in any particular order. The key expires with its window, so an unused limiter leaves nothing behind.
 /// </para>
 /// </remarks>
 /// <example>
@@ -133,9 +132,9 @@ public sealed class KvRateLimiter
     private async Task<KvRateLimit?> TryCountAsync(RateLimitWindow window, int permits,
         CancellationToken cancellationToken)
     {
-        var increment = KvOperation.Update(_key, KvUpdate.Increment(permits, maximum: Permits).WithLabel(window.Label));
-        // Clients up to release 0.5.0 store the key without a TTL. A TTL that starts now outlasts their window.
-        if (_environment.SupportsKeyTtl) increment = increment.WithTimeToLive(Window).KeepingTimeToLive();
+        // A key that release 0.5.0 or earlier has stored lacks a TTL. A TTL that starts now outlasts its window.
+        var increment = KvOperation.Update(_key, KvUpdate.Increment(permits, maximum: Permits).WithLabel(window.Label))
+            .WithTimeToLive(Window).KeepingTimeToLive();
         try
         {
             var result = await _client.Transaction().When(KvCompare.Exists(_key))
@@ -166,7 +165,7 @@ public sealed class KvRateLimiter
             .ConfigureAwait(false);
         var expected = closed is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
         // The TTL starts after the lease, so it cannot close the window early.
-        var options = _environment.SupportsKeyTtl ? new KvWriteOptions { TimeToLive = Window } : null;
+        var options = new KvWriteOptions { TimeToLive = Window };
         try
         {
             var result = await _client

@@ -41,9 +41,6 @@ public sealed record KvSchedule
 
     internal JobSchedule Times => new(_once, _cron is null ? null : CronPattern.ToStored(_cron, DayMatch), TimeZone);
 
-    /// <summary>Whether the stored expression has a form that releases up to 0.7.0 cannot parse.</summary>
-    internal bool MatchesEitherDay => Times.Cron != _cron;
-
     /// <summary>Runs the job once, at or after the given time.</summary>
     public static KvSchedule Once(DateTimeOffset time) => new(time.ToUniversalTime(), cron: null);
 

@@ -3,11 +3,10 @@ using KvStore.Client.Internal;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Recipes;
 
-/// <summary>Runs one-off and cron jobs on any number of workers. Needs cluster version 3. Thread-safe.</summary>
+/// <summary>Runs one-off and cron jobs on any number of workers. Thread-safe.</summary>
 /// <remarks>
 /// <para>
 /// A worker holds a job's lock while it runs an occurrence, so a job never overlaps itself. Each occurrence is
@@ -65,8 +64,6 @@ public sealed class KvScheduler
     /// <returns>The time of the job's current occurrence.</returns>
     /// <exception cref="KvInvalidArgumentException">An argument is invalid, the schedule never occurs, or the job gets
     /// a new cron expression whose meaning differs between dialects.</exception>
-    /// <exception cref="KvPreconditionFailedException"><see cref="KvDayMatch.Either"/> needs a higher cluster
-    /// version.</exception>
     public Task<DateTimeOffset> ScheduleAsync(string job, KvSchedule schedule, KvBytes payload = default,
         CancellationToken cancellationToken = default) =>
         DefineJobAsync(job, schedule, payload, nameof(KvSchedule.DayMatch), cancellationToken);
@@ -82,9 +79,6 @@ public sealed class KvScheduler
 
         async Task<DateTimeOffset> DefineAsync()
         {
-            if (schedule.MatchesEitherDay && _client is KvClient own)
-                await own.RequireAsync(ClusterFeature.EitherDay, own.Options.Timeout, cancellationToken)
-                    .ConfigureAwait(false);
             var (_, defined) = await _table.ChangeAsync(_client, job, Define, cancellationToken).ConfigureAwait(false);
             if (schedule.FindWarning(job, dayOption, _clock.GetUtcNow()) is { } warning)
                 Log.AmbiguousSchedule(new RecipeEnvironment(_client).Log, warning);

@@ -75,16 +75,13 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
     /// Removes the job from the queue and applies its effects in one transaction. The effects happen exactly once,
     /// however often the job was delivered.
     /// </summary>
-    /// <param name="effects">Operations on any keys of the queue's keyspace. Below cluster version 3, the keys must
-    /// start with <c>queue/</c>, such as <c>queue/NAME/done/ID</c>.</param>
+    /// <param name="effects">Operations on any keys of the queue's keyspace.</param>
     /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <returns>
     /// The results of <paramref name="effects"/> in order, followed by the results of deleting the job.
     /// </returns>
     /// <exception cref="KvFencedException">The caller has lost the job or already completed it. Nothing was
     /// changed.</exception>
-    /// <exception cref="KvNotColocatedException">The cluster version is below 3, and an effect is in another colocation
-    /// unit. Nothing was changed, and the caller still holds the job.</exception>
     /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. Either the transaction took
     /// effect, or the job will be delivered again.</exception>
@@ -93,7 +90,7 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
 
     /// <summary>
     /// Removes the job from the queue in a transaction that can read and write any keys, so the writes take effect
-    /// exactly once. It requires cluster version 3.
+    /// exactly once.
     /// </summary>
     /// <param name="effects">The transaction's body, which runs again after a conflict. If it throws, nothing is
     /// changed, and the caller still holds the job.</param>
@@ -246,7 +243,7 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
         return result;
 
         async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
-            await _table.CommitAsync(
+            await QueueTable.CommitAsync(
                 _table.Client.Transaction().When([.. conditions, .. ending.TargetConditions]).Then(operations),
                 new KvWriteOptions { Fence = commitFence, Priority = SendPriority.Commit }, cancellationToken)
                 .ConfigureAwait(false)

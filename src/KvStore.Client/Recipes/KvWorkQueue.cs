@@ -22,8 +22,7 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// Effects that are passed to <see cref="KvWorkItem.CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>
-/// happen exactly once, in the transaction that removes the job. They may use any keys of the keyspace. Below
-/// cluster version 3, their keys must start with <c>queue/</c>.
+/// happen exactly once, in the transaction that removes the job. They may use any keys of the keyspace.
 /// </para>
 /// <para>
 /// Other fenced writes come from one worker at a time, but are repeated if a worker dies before completing the job.
@@ -134,7 +133,7 @@ public sealed class KvWorkQueue
 
     /// <summary>
     /// Adds a job with an id of the caller's choice, unless a job with that id is waiting, running or a dead letter.
-    /// The id is free again once its job is completed, cancelled or deleted. It requires cluster version 7.
+    /// The id is free again once its job is completed, cancelled or deleted.
     /// </summary>
     /// <param name="id">1 to 255 bytes without <c>/</c>, of which at least one is not a digit.</param>
     /// <param name="payload">The job's data, which has the size limit of a value.</param>
@@ -161,7 +160,6 @@ public sealed class KvWorkQueue
         ArgumentNullException.ThrowIfNull(transaction);
         QueueTable.ChosenId(id);
         var due = _table.DueAfter(Checked(delay));
-        await _table.RequireJobIdsAsync(cancellationToken).ConfigureAwait(false);
         transaction = await JoinedReaders.JoinAsync(_client, transaction, $"enqueue in '{Name}'", cancellationToken)
             .ConfigureAwait(false);
         foreach (var used in QueueTable.KeysOfId(_table.Keys, id))

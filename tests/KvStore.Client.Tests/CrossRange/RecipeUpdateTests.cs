@@ -38,13 +38,10 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal(Callers, DataCalls() - before);
     }
 
-    [Theory]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task A_limiter_shares_its_windows_with_the_previous_release(uint version)
+    [Fact]
+    public async Task A_limiter_shares_its_windows_with_the_previous_release()
     {
-        await using var client = Connect(version);
-        var limiter = new KvRateLimiter(client, "l", 5, Hour);
+        var limiter = new KvRateLimiter(Client, "l", 5, Hour);
         var (first, second) =
             (await Client.Leases.GrantUnattendedAsync(Hour), await Client.Leases.GrantUnattendedAsync(Hour));
         await StoreAsync($"{first.Value:x} 1", "limits/l");
@@ -63,20 +60,15 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Matches($"^limits/l=(?!{second.Value:x} )[0-9a-f]+ 1$", await StoredAsync());
     }
 
-    [Theory]
-    [InlineData(2u)]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task The_key_of_a_limiter_expires_with_its_window_even_if_an_earlier_release_wrote_it(uint version)
+    [Fact]
+    public async Task The_key_of_a_limiter_expires_with_its_window_even_if_an_earlier_release_wrote_it()
     {
-        await using var client = Connect(version);
         await StoreAsync($"{(await Client.Leases.GrantUnattendedAsync(Hour)).Value:x} 1", "limits/earlier");
         foreach (var name in (string[])["new", "earlier"])
         {
-            await new KvRateLimiter(client, name, 5, Hour).AcquireAsync();
+            await new KvRateLimiter(Client, name, 5, Hour).AcquireAsync();
             var timeToLive = (await Client.GetAsync($"limits/{name}"))!.Value.TimeToLive;
-            if (version < 3) Assert.Null(timeToLive);
-            else Assert.InRange(timeToLive.GetValueOrDefault(), Hour / 2, 2 * Hour);
+            Assert.InRange(timeToLive.GetValueOrDefault(), Hour / 2, 2 * Hour);
         }
     }
 
@@ -89,13 +81,10 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Single(_calls.Of<LeaseGrantRequest>());
     }
 
-    [Theory]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task A_stream_is_shared_with_the_previous_release(uint version)
+    [Fact]
+    public async Task A_stream_is_shared_with_the_previous_release()
     {
-        await using var client = Connect(version);
-        var stream = new KvEventStream(client, "s");
+        var stream = new KvEventStream(Client, "s");
         await StoreAsync("1", "stream/s/version", $"stream/s/events/{1:D20}");
 
         Assert.Equal(3, await stream.AppendAsync(["2", "3"], expectedVersion: 1));
@@ -109,13 +98,10 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
             + "stream/s/version=3", await StoredAsync());
     }
 
-    [Theory]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task A_queue_is_shared_with_the_previous_release(uint version)
+    [Fact]
+    public async Task A_queue_is_shared_with_the_previous_release()
     {
-        await using var client = Connect(version);
-        var queue = new KvWorkQueue(client, "q");
+        var queue = new KvWorkQueue(Client, "q");
         // Release 0.4.0 allocates an id and writes the job in two calls, so other jobs can arrive in between.
         var id = (await Client.IncrementAsync("queue/q/sequence")).Value;
         Assert.Equal($"{2:D20}", await queue.EnqueueAsync("new"));
@@ -124,11 +110,5 @@ public sealed class RecipeUpdateTests(SingleNode node) : CrossRangeTest(node)
 
         Assert.Matches("^queue/q/jobs.waiting/[0-9]{20}/0/0{19}3=delayed queue/q/jobs/0{19}1=old "
             + "queue/q/jobs/0{19}2=new queue/q/sequence=3$", await StoredAsync());
-    }
-
-    private KvClient Connect(uint version)
-    {
-        _calls.ClusterVersion = version;
-        return Connect(_calls);
     }
 }

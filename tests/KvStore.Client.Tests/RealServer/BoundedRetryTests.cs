@@ -1,16 +1,14 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Indexes;
-using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Recipes;
-using KvStore.Client.Transactions;
 using KvStore.Node;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Server.Requests;
 
 namespace KvStore.Client.Tests.RealServer;
 
-/// <summary>Tests that recipes give up when a retry can never succeed, or could apply a write twice.</summary>
+/// <summary>Tests that recipes give up when a retry can never succeed.</summary>
 public sealed class BoundedRetryTests(SingleNode node) : SharedNode(node)
 {
     [Fact]
@@ -42,34 +40,6 @@ public sealed class BoundedRetryTests(SingleNode node) : SharedNode(node)
         var scheduler = new KvScheduler(client.WithPrefix(Prefix), "jobs");
         await scheduler.ScheduleAsync("job", KvSchedule.Once(DateTimeOffset.UnixEpoch));
         await Assert.ThrowsAsync<KvLeaseNotFoundException>(() => scheduler.TryTakeAsync().WaitAsync(Patiently.Limit));
-    }
-
-    [Fact]
-    public async Task A_commit_of_a_queue_is_not_repeated_across_ranges_after_a_lost_attempt()
-    {
-        await using var client = new KvClient([Endpoint],
-            new() { Timeout = Patiently.Limit, Transport = KvTransport.Unary },
-            address => new InterceptedChannel(address, new LostAndThenSpread()));
-        var put = client.WithPrefix(Prefix).Transaction().Then(KvOperation.Put("key", "value"));
-        // Without a KvClient, the recipe does not know the cluster version, and tries an ordinary commit first.
-        var error = await Assert.ThrowsAsync<KvUnavailableException>(() =>
-            QueueTable.CommitAsync(client: null!, put, null, CancellationToken.None));
-        Assert.Equal(KvOutcome.Unknown, error.Outcome);
-    }
-
-    private sealed class LostAndThenSpread : Interceptor
-    {
-        private readonly Queue<NodeError> _errors = new(
-        [
-            new(NodeErrorCode.Unavailable, "the reply was lost") { OutcomeUnknown = true },
-            new(NodeErrorCode.NotColocated, "the keys are in different colocation units"),
-        ]);
-
-        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
-            ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncUnaryCallContinuation<TRequest, TResponse> continuation) =>
-            request is Protocol.V1.TransactionRequest && _errors.TryDequeue(out var error)
-                ? throw Errors.ToRpc(error) : continuation(request, context);
     }
 
     private sealed class EndedLeases : Interceptor

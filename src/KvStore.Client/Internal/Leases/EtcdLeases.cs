@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Grpc.Core;
 using KvStore.Client.Leases;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Leases;
 
@@ -43,12 +42,8 @@ internal sealed class EtcdLeases(KvClient client, LeaseCalls calls, string keysp
         while (!request.Resume.IsEmpty);
     }
 
-    private async Task<T> CallAsync<T>(string operation, Func<Lease.LeaseClient, CallOptions, AsyncUnaryCall<T>> send,
-        CancellationToken cancellationToken)
-    {
-        await client.RequireAsync(ClusterFeature.KeyspaceLeases, client.Options.Timeout, cancellationToken)
-            .ConfigureAwait(false);
-        return await calls.CallAsync(operation, $"leases of the keyspace '{keyspace}'", group: 0, timeout: null,
-            (leases, call) => send(leases, call).ResponseAsync, cancellationToken).ConfigureAwait(false);
-    }
+    private Task<T> CallAsync<T>(string operation, Func<Lease.LeaseClient, CallOptions, AsyncUnaryCall<T>> send,
+        CancellationToken cancellationToken) =>
+        calls.CallAsync(operation, $"leases of the keyspace '{keyspace}'", group: 0, timeout: null,
+            (leases, call) => send(leases, call).ResponseAsync, cancellationToken);
 }

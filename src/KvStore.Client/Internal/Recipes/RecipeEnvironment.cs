@@ -1,5 +1,4 @@
 using KvStore.Client.Leases;
-using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -24,9 +23,6 @@ internal sealed class RecipeEnvironment(IKvClient client)
 
     /// <summary>Whether the client is known to be disposed.</summary>
     public bool IsClosed => _client?.IsDisposed ?? false;
-
-    /// <summary>Whether keys can have a TTL. It is known only after a call has reached the cluster.</summary>
-    public bool SupportsKeyTtl => _client?.Dispatcher.Topology.Supports(ClusterFeature.KeyTtl) ?? true;
 
     /// <summary>The delay before a retry, with jitter. Attempts count from 0.</summary>
     public TimeSpan Pause(int attempt) => _client?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);

@@ -6,8 +6,7 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
 /// Makes all workers of a queue or a scheduler use the same lock names. If the keyspace leaves the scope to its
-/// clients, the first worker records its own scope in a key, and later workers follow it. Workers of releases up to
-/// 0.6.0 ignore that key, so they can run beside newer ones that have the same setting.
+/// clients, the first worker records its own scope in a key, and later workers follow it.
 /// </summary>
 internal static class JobLockScope
 {

@@ -2,7 +2,6 @@ using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Queues;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
@@ -96,7 +95,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     {
         var add = client.Transaction()
             .Then(AddIfAbsent(Keys, ChosenId(id), payload, dueUnixMs), KvOperation.Increment(Keys.Sequence));
-        await RequireJobIdsAsync(cancellationToken).ConfigureAwait(false);
         return (await CommitAsync(add, null, cancellationToken).ConfigureAwait(false)).Nested(0).Succeeded;
     }
 
@@ -123,10 +121,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         return (await CommitAsync(client.Transaction().When(abandoned).Then(removal), null, cancellationToken)
             .ConfigureAwait(false)).Succeeded;
     }
-
-    /// <summary>A node of an earlier release would complete an HTTP worker's job without freeing its id.</summary>
-    public ValueTask RequireJobIdsAsync(CancellationToken cancellationToken) => client is KvClient own
-        ? own.RequireAsync(ClusterFeature.JobIds, own.Options.Timeout, cancellationToken) : default;
 
     /// <summary>
     /// Adds a job whose key consists of the prefix and a new id, and returns that id. A repeated HTTP request relies on
@@ -227,43 +221,10 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             .ConfigureAwait(false);
     }
 
-    /// <inheritdoc cref="CommitAsync(IKvClient, KvTransaction, KvWriteOptions?, CancellationToken)"/>
-    public Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
-        CancellationToken cancellationToken) => CommitAsync(client, transaction, write, cancellationToken);
-
-    /// <summary>
-    /// Commits a transaction. Its keys may span ranges if the cluster version supports that. Otherwise they must share
-    /// the prefix up to the first '/' (one colocation unit).
-    /// </summary>
-    public static async Task<KvTransactionResult> CommitAsync(IKvClient client, KvTransaction transaction,
-        KvWriteOptions? write, CancellationToken cancellationToken)
-    {
-        // Only a KvClient exposes the cluster version. If support for cross-range transactions is not known, try an
-        // ordinary commit first, and commit across ranges only if its keys are not colocated.
-        var own = client as KvClient;
-        if (own is null || !own.Dispatcher.Topology.Supports(ClusterFeature.CrossRange))
-        {
-            try
-            {
-                return await transaction.CommitAsync(write, cancellationToken).ConfigureAwait(false);
-            }
-            catch (KvNotColocatedException e) when (e.OutcomeUnknown)
-            {
-                // A lost attempt may have been applied before its prefix was spread, so a new commit could apply twice.
-                throw new KvUnavailableException(e.Message, KvOutcome.Unknown, e);
-            }
-            catch (KvNotColocatedException)
-            {
-                // Refresh the cluster map before giving up, because the cluster may have been upgraded since the client
-                // last fetched it.
-                if (own is not null && !await own
-                    .SupportsAsync(ClusterFeature.CrossRange, own.Options.Timeout, cancellationToken)
-                    .ConfigureAwait(false))
-                    throw;
-            }
-        }
-        return await transaction.AcrossRanges().CommitAsync(write, cancellationToken).ConfigureAwait(false);
-    }
+    /// <summary>Commits a transaction whose keys may span ranges.</summary>
+    public static async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
+        CancellationToken cancellationToken) =>
+        await transaction.AcrossRanges().CommitAsync(write, cancellationToken).ConfigureAwait(false);
 
     private static JobEnding Ending(KvBytes key, JobWrites writes, JobReleaseReason release)
     {
