@@ -62,12 +62,6 @@ public sealed class KvRateLimiter
         _key = $"limits/{name}";
     }
 
-    /// <inheritdoc cref="KvRateLimiter(IKvClient, string, int, TimeSpan)"/>
-    public KvRateLimiter(KvClient client, string name, int permits, TimeSpan window)
-        : this((IKvClient)client, name, permits, window)
-    {
-    }
-
     /// <summary>The limiter's name.</summary>
     public string Name { get; }
 

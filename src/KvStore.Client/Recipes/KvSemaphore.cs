@@ -55,12 +55,6 @@ public sealed class KvSemaphore
         _waiters = new WaiterCount(client, GateName, _time);
     }
 
-    /// <inheritdoc cref="KvSemaphore(IKvClient, string, int)"/>
-    public KvSemaphore(KvClient client, string name, int permits)
-        : this((IKvClient)client, name, permits)
-    {
-    }
-
     /// <summary>The semaphore's name.</summary>
     public string Name { get; }
 

@@ -42,12 +42,6 @@ public sealed class KvServiceRegistry
         (_client, _prefix) = (client, RecipeNames.Prefix(prefix));
     }
 
-    /// <inheritdoc cref="KvServiceRegistry(IKvClient, string)"/>
-    public KvServiceRegistry(KvClient client, string prefix = "services/")
-        : this((IKvClient)client, prefix)
-    {
-    }
-
     /// <summary>
     /// Registers an instance until the result is disposed. If its lease expires during an outage or is revoked, the
     /// instance registers again automatically. If two processes register the same instance, the later entry wins.

@@ -84,12 +84,6 @@ public sealed class KvUniqueIds : IAsyncDisposable
             options ?? new(), RecipeNames.Part(name, "generator name"));
     }
 
-    /// <inheritdoc cref="KvUniqueIds(IKvClient, string, int, KvLockOptions?)"/>
-    public KvUniqueIds(KvClient client, string name, int workers = WorkersMax, KvLockOptions? options = null)
-        : this((IKvClient)client, name, workers, options)
-    {
-    }
-
     /// <summary>The name within which the ids are unique.</summary>
     public string Name { get; }
 

@@ -71,12 +71,6 @@ public sealed class KvWorkQueue
         _administration = new QueueAdministration(new ClientQueueStore(client), _table.Keys);
     }
 
-    /// <inheritdoc cref="KvWorkQueue(IKvClient, string)"/>
-    public KvWorkQueue(KvClient client, string name)
-        : this((IKvClient)client, name)
-    {
-    }
-
     /// <summary>The queue's name.</summary>
     public string Name { get; }
 
