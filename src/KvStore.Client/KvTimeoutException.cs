@@ -11,7 +11,4 @@ public sealed class KvTimeoutException : KvException
 
     /// <inheritdoc/>
     public override bool IsTransient => true;
-
-    /// <summary>Whether an acquisition gave up because its own leases kept expiring.</summary>
-    internal bool IsLeaseLoss { get; init; }
 }

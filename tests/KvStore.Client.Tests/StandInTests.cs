@@ -1,6 +1,7 @@
 using KvStore.Client.Elections;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Tests;
@@ -36,6 +37,27 @@ public sealed class StandInTests
         await lost.CancelAsync();
         Assert.True(lease.Lost.IsCancellationRequested);
         Assert.Equal(TimeSpan.Zero, lease.SafeFor);
+    }
+
+    [Fact]
+    public async Task A_recipe_that_takes_locks_refuses_a_fake_when_it_is_used()
+    {
+        await using IKvClient client = new Stand { Lock = new KvLock("lost", 1, lost: new(canceled: true)) };
+        var semaphore = new KvSemaphore(client, "reports", permits: 1);
+        var queue = new KvWorkQueue(client, "mails");
+        var scheduler = new KvScheduler(client, "billing");
+        await using var ids = new KvUniqueIds(client, "orders");
+        Func<Task>[] uses =
+        [
+            () => semaphore.AcquireAsync(), () => queue.TakeAsync(), () => scheduler.TakeAsync(),
+            () => ids.NextAsync().AsTask(),
+        ];
+
+        foreach (var use in uses)
+        {
+            var refusal = await Assert.ThrowsAsync<NotSupportedException>(use);
+            Assert.Contains("Stand does not forward Transaction()", refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     private static async Task<ulong> PlaceAsync(IKvClient client, CancellationToken cancellationToken)

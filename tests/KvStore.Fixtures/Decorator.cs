@@ -1,5 +1,4 @@
 using System.Reflection;
-using KvStore.Client;
 using KvStore.Client.Locks;
 
 namespace KvStore.Fixtures;
@@ -8,7 +7,6 @@ namespace KvStore.Fixtures;
 public class Decorator : DispatchProxy
 {
     private object? _inner;
-    private IKvLocks? _locks;
 
     public static T Of<T>(T inner) where T : class
     {
@@ -17,18 +15,10 @@ public class Decorator : DispatchProxy
         return proxy;
     }
 
-    /// <summary>Returns a client that forwards every call, except for those to its locks.</summary>
-    public static IKvClient WithLocks(IKvClient inner, IKvLocks locks)
-    {
-        var proxy = Of(inner);
-        ((Decorator)proxy)._locks = locks;
-        return proxy;
-    }
-
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
         targetMethod!.Invoke(_inner, args) switch
         {
-            IKvLocks locks => _locks ?? Of(locks),
+            IKvLocks locks => Of(locks),
             var result => result,
         };
 }

@@ -181,10 +181,7 @@ public sealed class KvLocks : IKvLocks
 
     internal static KvTimeoutException TooManyLosses(string name) => new(
         $"acquire lock '{name}': its lease expired {LossesMax} times before the lock could be returned, because the "
-        + "cluster or this process is too slow. Use a longer TTL.")
-    {
-        IsLeaseLoss = true,
-    };
+        + "cluster or this process is too slow. Use a longer TTL.");
 
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
     internal Task GiveUpLeaseAsync(KvLease lease, string name) =>

@@ -113,7 +113,7 @@ public sealed class KvSemaphore
             try
             {
                 if (wasReleased || await IsFreeAsync(slot, cancellationToken).ConfigureAwait(false))
-                    permit = await _client.Locks.TryAcquireAsync(SlotName(slot), options, cancellationToken)
+                    permit = await Connection.Locks.TryAcquireAsync(SlotName(slot), options, cancellationToken)
                         .ConfigureAwait(false);
             }
             finally
@@ -134,12 +134,15 @@ public sealed class KvSemaphore
         return (await Task.WhenAll(slots).ConfigureAwait(false)).Count(isFree => !isFree);
     }
 
+    private KvClient Connection => ClientConnection.Of(_client);
+
     private string GateName => $"semaphore/{Name}/gate";
 
     private string SlotName(int slot) => $"semaphore/{Name}/{slot}";
 
     private async Task<bool> IsFreeAsync(int slot, CancellationToken cancellationToken) =>
-        (await _client.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken).ConfigureAwait(false)).Holder is null;
+        await Connection.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken).ConfigureAwait(false)
+            is { Holder: null };
 
     /// <summary>
     /// Whether there are more free permits than waiters. A new caller can then take a permit without depriving a
@@ -182,7 +185,7 @@ public sealed class KvSemaphore
         // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
         // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
         var gate =
-            await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
+            await Connection.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
         try
         {
             return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
@@ -201,7 +204,7 @@ public sealed class KvSemaphore
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var waiting = Enumerable.Range(0, Permits).Select(async slot =>
         {
-            var permit = await _client.Locks.AcquireAsync(SlotName(slot), options, enough.Token).ConfigureAwait(false);
+            var permit = await Connection.Locks.AcquireAsync(SlotName(slot), options, enough.Token).ConfigureAwait(false);
             _hints.Granted(slot, permit);
             return permit;
         }).ToList();

@@ -164,19 +164,19 @@ public sealed class KvUniqueIds : IAsyncDisposable
     {
         await ReleaseLostWorkerAsync(cancellationToken).ConfigureAwait(false);
 
-        KvTimeoutException? loss = null;
+        var locks = ClientConnection.Of(_client).Locks;
         var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
             // The generator's previous worker number is tried last.
             var worker = i == others ? _worker : (_worker + 1 + ((first + i) % others)) % _workers;
-            var number = await _client.Locks.DescribeAsync(NameOf(worker), 1, cancellationToken).ConfigureAwait(false);
+            var number = await locks.DescribeAsync(NameOf(worker), 1, cancellationToken).ConfigureAwait(false);
             if (number.Holder is not null) continue;
             // A number that was just lost or released becomes available once all groups reject the previous holder's
             // fencing token.
             var wait = number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
-            var (held, lost) = await ClaimAsync(NameOf(worker), wait, cancellationToken).ConfigureAwait(false);
-            loss ??= lost;
+            var held = await locks.ClaimAsync(NameOf(worker), _lockOptions, wait, cancellationToken)
+                .ConfigureAwait(false);
             if (held is null) continue;
 
             // Discard the timestamps that were reserved for the previous worker number.
@@ -188,29 +188,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
             return;
         }
 
-        if (loss is not null) throw loss;
         throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
-    }
-
-    /// <summary>Acquires the lock of a worker number.</summary>
-    /// <returns>The lock, or null. A loss means that the number was free, but that its leases kept expiring.</returns>
-    private async Task<(KvLock? Held, KvTimeoutException? Loss)> ClaimAsync(string name, TimeSpan wait,
-        CancellationToken cancellationToken)
-    {
-        if (_client.Locks is KvLocks locks)
-            return (await locks.ClaimAsync(name, _lockOptions, wait, cancellationToken).ConfigureAwait(false), null);
-
-        try
-        {
-            var options = _lockOptions with { Wait = wait };
-            return (await _client.Locks.AcquireAsync(name, options, cancellationToken).ConfigureAwait(false), null);
-        }
-        catch (KvTimeoutException e)
-        {
-            // Try the next number. The lock API throws the same exception whether the lock stays held or the cluster
-            // does not respond, so only the loss of this generator's leases is reported.
-            return (null, e.IsLeaseLoss ? e : null);
-        }
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Locks;
@@ -214,11 +215,12 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
                 || (ending.Substitute?.Invoke(_held.Token) is { } substitute
                     && await TryCommitAsync(substitute, [], cancellationToken).ConfigureAwait(false) is not null);
         }
-        catch (KvQuotaExceededException e) when (ending.DelayAtQuota is { } delay && _table.Client is KvClient own)
+        catch (KvQuotaExceededException e) when (ending.DelayAtQuota is { } delay)
         {
             if (ending.Release == JobReleaseReason.Returned)
                 Log.AttemptLost(_table.Environment.Log, _before.KeyText, e.Message);
-            await RetryDelayLock.QueueAsync(own, Fence, delay, cancellationToken).ConfigureAwait(false);
+            await RetryDelayLock.QueueAsync(ClientConnection.Of(_table.Client), Fence, delay, cancellationToken)
+                .ConfigureAwait(false);
             await _held.ReleaseAsync(ending.Release).ConfigureAwait(false);
             return true;
         }

@@ -216,18 +216,6 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         Assert.Equal(KvLocks.LossesMax, _clock.Pauses);
     }
 
-    [Fact]
-    public async Task A_lost_fake_lock_revokes_no_lease_of_the_cluster()
-    {
-        await new KvWorkQueue(Root, _name).EnqueueAsync("job");
-        await using var client = Connect(pausedAfter: null);
-        var queue = new KvWorkQueue(Decorator.WithLocks(client, new LostLocks()), _name);
-
-        await Assert.ThrowsAsync<KvTimeoutException>(() => queue.TryTakeAsync(Long));
-
-        Assert.DoesNotContain(_sent, request => request is LeaseRevokeRequest or ReleaseLockRequest);
-    }
-
     [Theory, InlineData(false), InlineData(true)]
     public async Task A_generator_does_not_report_its_own_lost_leases_as_other_generators(bool isDecorated)
     {
@@ -239,12 +227,12 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         await Assert.ThrowsAsync<KvTimeoutException>(async () => await ids.NextAsync());
     }
 
-    [Theory, InlineData(1), InlineData(2), InlineData(5)]
-    public async Task A_generator_tries_the_other_numbers_after_losses_through_a_decorator(int lostNumbers)
+    [Theory, InlineData(1), InlineData(KvLocks.LossesMax - 1)]
+    public async Task A_generator_tries_again_after_losses_through_a_decorator(int losses)
     {
-        _clock.PausesMax = lostNumbers * KvLocks.LossesMax;
+        _clock.PausesMax = losses;
         await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
-        await using var ids = new KvUniqueIds(Decorator.Of<IKvClient>(client), _name, lostNumbers + 1, Long);
+        await using var ids = new KvUniqueIds(Decorator.Of<IKvClient>(client), _name, workers: 2, Long);
 
         await ids.NextAsync();
 
@@ -445,20 +433,6 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
     {
         _sent.Enqueue(request);
         _sending?.Invoke(request);
-    }
-
-    /// <summary>An application's fake, whose locks are lost from the start.</summary>
-    private sealed class LostLocks : IKvLocks
-    {
-        public Task<KvLock> AcquireAsync(string name, KvLockOptions? options = null,
-            CancellationToken cancellationToken = default) =>
-            Task.FromResult(new KvLock(name, 1, lost: new(canceled: true)));
-
-        public async Task<KvLock?> TryAcquireAsync(string name, KvLockOptions? options = null,
-            CancellationToken cancellationToken = default) => await AcquireAsync(name, options, cancellationToken);
-
-        public Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
-            CancellationToken cancellationToken = default) => throw new NotSupportedException();
     }
 
     /// <summary>By default, jumps without firing a timer, as a process sees it directly after a pause.</summary>

@@ -30,7 +30,7 @@ internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvide
             if (_call is not { IsCompleted: false } || time.GetElapsedTime(_calledAt) >= SharedAgeMax)
             {
                 _calledAt = time.GetTimestamp();
-                _call = client.Locks.DescribeAsync(gateName, 1, CancellationToken.None);
+                _call = ClientConnection.Of(client).Locks.DescribeAsync(gateName, 1, CancellationToken.None);
                 _ = ObserveAsync(_call);
             }
             call = _call;

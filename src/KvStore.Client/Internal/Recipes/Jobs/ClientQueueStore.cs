@@ -31,10 +31,8 @@ internal sealed class ClientQueueStore(IKvClient client) : IQueueStore
 
     public Task<long[]> CountEachAsync(QueueInterval[] intervals, CancellationToken cancellationToken)
     {
-        if (client is not KvClient real)
-            return Task.WhenAll(intervals.Select(each => CountAsync(each, cancellationToken)));
-
-        var keyspace = real.Keyspace(real.Options.DefaultKeyspace);
+        var connection = ClientConnection.Of(client);
+        var keyspace = connection.Keyspace(connection.Options.DefaultKeyspace);
         return new SnapshotScan(keyspace, KvScanOptions.Default)
             .CountEachAsync([.. intervals.Select(each => keyspace.Prefix.Add(RangeOf(each)))], cancellationToken);
     }

@@ -48,7 +48,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
     {
         (_key, _source) = ((source.Client, source.Identity, options), source);
         _environment = new RecipeEnvironment(source.Client);
-        _locks = new JobLocks(source.Client, source.LockScopeKey, options, OnReleased);
+        _locks = new JobLocks(ClientConnection.Of(source.Client), source.LockScopeKey, options, OnReleased);
         _search = new JobSearch<TJob>(source, _locks, options.TimeToLive, Time);
     }
 
@@ -170,17 +170,17 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
             }
 
             var lost = await ClaimForWaitingAsync(candidates).ConfigureAwait(false);
-            if (lost.Count > 0) CountLosses(lost.Max(held => held.Attempts), candidates[0].LockName);
+            if (lost.Count > 0) CountLoss(candidates[0].LockName);
         }
         return true;
     }
 
     /// <summary>Fails the callers that have had too many losses and have no time left.</summary>
-    private void CountLosses(int losses, string lockName)
+    private void CountLoss(string lockName)
     {
         foreach (var request in Waiting())
         {
-            request.Losses += losses;
+            request.Losses++;
             if (request.Losses >= KvLocks.LossesMax && request.TimeLeft <= TimeSpan.Zero)
                 request.TrySetException(KvLocks.TooManyLosses(lockName));
         }

@@ -61,10 +61,7 @@ internal sealed class JobLock
     }
 
     /// <summary>Returns a lock that was lost during its acquisition. It has no token, and needs no release.</summary>
-    public static JobLock AlreadyLost(int attempts) => new() { Attempts = attempts };
-
-    /// <summary>How many attempts the acquisition is known to have made.</summary>
-    public int Attempts { get; private init; } = 1;
+    public static JobLock AlreadyLost() => new();
 
     public ulong Token => _fence.Token;
 

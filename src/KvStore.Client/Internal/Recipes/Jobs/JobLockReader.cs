@@ -21,7 +21,7 @@ internal sealed class JobLockReader(IKvClient client, string scopeKey)
         try
         {
             _locks ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
-            return _locks is null ? null : await _locks.FindAsync(locks, cancellationToken).ConfigureAwait(false);
+            return await _locks.FindAsync(locks, cancellationToken).ConfigureAwait(false);
         }
         catch (KvPermissionDeniedException e) when (e.IsDeniedByRole)
         {
@@ -30,14 +30,9 @@ internal sealed class JobLockReader(IKvClient client, string scopeKey)
         }
     }
 
-    private async Task<HeldLocks?> OpenAsync(CancellationToken cancellationToken)
+    private async Task<HeldLocks> OpenAsync(CancellationToken cancellationToken)
     {
-        // Another implementation reaches only the locks of its own scope, which may differ from a recorded one.
-        if (client is not KvClient own)
-            return await JobLockScope.ReadAsync(client, scopeKey, cancellationToken).ConfigureAwait(false) is null
-                ? new([""], async (name, token) =>
-                    await client.Locks.DescribeAsync(name, 1, token).ConfigureAwait(false) is { Holder: not null })
-                : null;
+        var own = ClientConnection.Of(client);
         var scope = (await LockKeyspace.ReadAsync(own, cancellationToken).ConfigureAwait(false)).IsScopeFixed
             ? KvLockScope.Keyspace
             : await JobLockScope.ReadAsync(own, scopeKey, cancellationToken).ConfigureAwait(false);

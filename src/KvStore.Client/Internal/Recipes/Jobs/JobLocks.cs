@@ -10,12 +10,12 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// a call, the lock of a deleted job may "linger" instead of being released at once: it stays held until its lease is
 /// revoked, or at most until the next rotation after that lease was retired. Only one acquisition may run at a time.
 /// </summary>
-/// <param name="client">The client. If it is not a <see cref="KvClient"/>, each lock gets its own lease.</param>
+/// <param name="client">The client.</param>
 /// <param name="scopeKey">The key of the <see cref="JobLockScope"/>.</param>
 /// <param name="options">The options of all locks.</param>
 /// <param name="released">Is called each time a worker releases a lock. It returns whether the lock may stay held in
 /// the cluster for now.</param>
-internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions options,
+internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions options,
     Func<JobReleaseReason, bool> released)
 {
     private const int LocksPerLeaseMax = 1024;
@@ -49,19 +49,17 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
     /// <returns>For each name, the lock, which may already be lost, or null if another lease holds it.</returns>
     public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
-        if (client is not KvClient own)
-            return await AllOrNoneAsync([.. names.Select(AcquireAloneAsync)]).ConfigureAwait(false);
         // The keyspace is read after the jobs were found. If it is replaced later, starting those jobs fails.
-        var keyspace = await LockKeyspace.ReadAsync(own, CancellationToken.None).ConfigureAwait(false);
+        var keyspace = await LockKeyspace.ReadAsync(client, CancellationToken.None).ConfigureAwait(false);
         if (options.Renewal == KvLockRenewal.None)
         {
-            var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
-            return await AllOrNoneAsync([.. names.Select(name => AcquireUnrenewedAsync(own, scope, name))])
+            var scope = await JobLockScope.AgreeAsync(client, keyspace, scopeKey).ConfigureAwait(false);
+            return await AllOrNoneAsync([.. names.Select(name => AcquireUnrenewedAsync(scope, name))])
                 .ConfigureAwait(false);
         }
         for (var attempt = 1; ; attempt++)
         {
-            var shared = await ReserveAsync(own, keyspace, names).ConfigureAwait(false);
+            var shared = await ReserveAsync(keyspace, names).ConfigureAwait(false);
             try
             {
                 return await AllOrNoneAsync([.. names.Select(name => AcquireAsync(shared, name))])
@@ -132,27 +130,13 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
         }
     }
 
-    private async Task<JobLock?> AcquireAloneAsync(string name)
-    {
-        try
-        {
-            var held = await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false);
-            return held is null ? null : new JobLock(held);
-        }
-        catch (KvTimeoutException e) when (e.IsLeaseLoss)
-        {
-            // Only the dispatcher knows whether a worker has time for further attempts.
-            return JobLock.AlreadyLost(KvLocks.LossesMax);
-        }
-    }
-
     /// <summary>Does not retry a lost lock, because only the dispatcher knows whether a worker still waits.</summary>
-    private async Task<JobLock?> AcquireUnrenewedAsync(KvClient own, LockNamespace scope, string name)
+    private async Task<JobLock?> AcquireUnrenewedAsync(LockNamespace scope, string name)
     {
-        var (held, isLost) = await own.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
+        var (held, isLost) = await client.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
             () => TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
 
-        if (isLost) return JobLock.AlreadyLost(attempts: 1);
+        if (isLost) return JobLock.AlreadyLost();
         return held is null ? null : new JobLock(held);
     }
 
@@ -160,7 +144,7 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
     /// Reserves the lock names under the lease that accepts new locks, so that a rotation does not revoke that lease. A
     /// new lease is granted if necessary.
     /// </summary>
-    private async Task<SharedLease> ReserveAsync(KvClient own, LockKeyspace keyspace, IReadOnlyList<string> names)
+    private async Task<SharedLease> ReserveAsync(LockKeyspace keyspace, IReadOnlyList<string> names)
     {
         lock (_gate)
         {
@@ -168,13 +152,13 @@ internal sealed class JobLocks(IKvClient client, string scopeKey, KvLockOptions 
                 && _open.Lease.SafeFor > TimeSpan.Zero)
                 return _open.Reserve(names);
         }
-        var scope = await JobLockScope.AgreeAsync(own, keyspace, scopeKey).ConfigureAwait(false);
+        var scope = await JobLockScope.AgreeAsync(client, keyspace, scopeKey).ConfigureAwait(false);
         LockCalls.Check(scope.FullName(names[0]), options.Value);
-        var lease = await own.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(scope.FullName(names[0])))
+        var lease = await client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(scope.FullName(names[0])))
             .ConfigureAwait(false);
         lock (_gate)
         {
-            _leases.Add(_open = new SharedLease(own, lease, keyspace, scope));
+            _leases.Add(_open = new SharedLease(client, lease, keyspace, scope));
             return _open.Reserve(names);
         }
     }

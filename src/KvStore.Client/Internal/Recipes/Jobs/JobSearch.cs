@@ -260,7 +260,8 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     {
         if (first.Count == 0 || second.Count == 0) return first.Count == 0 ? second : first;
         // The revisions of a queue that is spread over several ranges give no order, so each list gets an equal chance.
-        var isSpread = source.Client is KvClient own && RangeOf(own, first[0]) != RangeOf(own, second[0]);
+        var connection = ClientConnection.Of(source.Client);
+        var isSpread = RangeOf(connection, first[0]) != RangeOf(connection, second[0]);
         return _history.Merge(first, second,
             (left, right) => isSpread ? Ambient.Random.Next(2) == 0 : left.Arrival <= right.Arrival);
 
